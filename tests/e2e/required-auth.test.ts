@@ -1,7 +1,7 @@
 /** Bitnami's variables for authentication, which a member must not ignore. */
 import { afterEach, expect, test } from "vitest";
-import { Scope, ServerCluster } from "../support/index.ts";
-import { addUsers, app, cheapHashes, clientAs } from "./support/users.ts";
+import { ctlOk, Scope, ServerCluster } from "../support/index.ts";
+import { addUsers, app, cheapHashes, clientAs, root } from "./support/users.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());
@@ -25,4 +25,21 @@ test("a member with ETCD_ROOT_PASSWORD starts only after authentication was turn
   }
   await startWith("unused").waitForOutput(/ready to serve client requests/);
   expect((await clientAs(scope, [m1.clientUrl], app).range(own)).count).toBe(1);
+});
+
+test("ETCD_ROOT_PASSWORD counts a change of authentication that a crash has left in the log only", async () => {
+  const flags = [cheapHashes, "--backend-batch-interval=10m"];
+  const [m1] = (await ServerCluster.start(scope, { program: "quorate", members: 1, flags })).members;
+  await addUsers(clientAs(scope, [m1.clientUrl]));
+  await m1.kill();
+  m1.env["ETCD_ROOT_PASSWORD"] = "unused";
+  await m1.start().waitForOutput(/ready to serve client requests/);
+  await m1.stop();
+  await m1.start().waitForOutput(/ready to serve client requests/);
+  await ctlOk(["--user", `${root.name}:${root.password}`, "auth", "disable"], { endpoints: [m1.clientUrl] });
+  await m1.kill();
+  const refused = m1.start();
+  expect((await refused.waitForExit()).code).toBe(1);
+  expect(refused.output).toContain("ETCD_ROOT_PASSWORD asks for authentication");
+  expect(refused.output).not.toContain("ready to serve client requests");
 });

@@ -70,6 +70,7 @@ export class QuorateServer {
   readonly #status: StatusMonitor;
   readonly #slowness: SlownessMeter;
   readonly #keyWait: KeyWait;
+  readonly #lateCheck: ServerParts["lateCheck"];
   readonly #users: Users;
   readonly #gateway: JsonGateway | undefined;
   readonly #passwords: Passwords;
@@ -85,7 +86,7 @@ export class QuorateServer {
   private constructor(
     config: ServerConfig,
     logger: ZapLogger,
-    { options, ports, storage, tls, access, dial, metrics, slowness, jwt, overrides, keyWait }: ServerParts,
+    { options, ports, storage, tls, access, dial, metrics, slowness, jwt, overrides, keyWait, lateCheck }: ServerParts,
     onStop: (reason: MemberStopReason) => void,
   ) {
     this.config = config;
@@ -94,6 +95,7 @@ export class QuorateServer {
     this.#slowness = slowness;
     this.#access = access;
     this.#keyWait = keyWait;
+    this.#lateCheck = lateCheck;
     this.#audit = overrides.audit;
     const host = new MemberPeerHost({
       memberId: storage.memberId,
@@ -337,6 +339,7 @@ export class QuorateServer {
         .then(resolve, reject);
     });
     if (isOver()) return;
+    this.#lateCheck?.();
     this.#status.refresh();
     this.#hasServed = true;
     await this.#listeners.open();

@@ -12,7 +12,7 @@ import {
   type Term,
 } from "@quorate/base";
 import { type ConfState, confStateText, type InitialState, type Snapshot } from "@quorate/raft";
-import { parseVersion, StateMachine, understands, UnsupportedEntryError } from "@quorate/state";
+import { type MemberRecord, parseVersion, StateMachine, understands, UnsupportedEntryError } from "@quorate/state";
 import { Snapshotter, Wal, WalError } from "@quorate/wal";
 import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
 import { BootError } from "./boot-error.ts";
@@ -21,6 +21,7 @@ import { diskErrorText } from "./disk-error-text.ts";
 import type { BootstrapPlan } from "./first-log.ts";
 import { forgetIdentity, IdentityFile, publishedDisk } from "./identity-file.ts";
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
+import { loggedMembers, type LoggedState, loggedState, possibleMemberships } from "./logged-state.ts";
 import { alignOlderMembers } from "./older-members.ts";
 import { openExtensionState } from "./extension-bucket.ts";
 import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
@@ -34,6 +35,7 @@ export interface StorageParts {
   readonly wal: Wal;
   readonly identity: IdentityFile;
   readonly initial: InitialState;
+  readonly logged: LoggedState;
   readonly appliedTerm: Term;
   readonly remotes: readonly RemoteMember[];
   readonly options: MemberOptions;
@@ -137,8 +139,8 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     let { stateMachine } = state;
     alignOlderMembers(stateMachine, opened.snapshot, opened.entries, options.learnersMax);
     adoptStoredConfState(opened, stateMachine, logger);
-    checkOwner(options, steps.namesOthers, opened, stateMachine);
-    checkClusterVersion(options, stateMachine);
+    checkOwner(options, steps.namesOthers, opened.memberId, loggedMembers(opened, stateMachine));
+    checkClusterVersion(options, possibleMemberships(opened, stateMachine).at(-1)?.clusterVersion ?? "");
     opened = await steps.afterMembers(opened, stateMachine, lastWriteMs);
     await restore(state, ports);
     openExtensionState(state, opened.clusterId, initialState(opened, stateMachine).initial);
@@ -155,15 +157,17 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     }
     await snapshotter.removeNewer(opened.snapshot?.metadata.index ?? 0);
     const { initial, appliedTerm } = initialState(opened, stateMachine);
+    const logged = loggedState(opened, stateMachine);
     const identity = await IdentityFile.open(options, ports, {
       walDir,
       isBlank: (initial.entries.at(-1)?.term ?? initial.snapshotTerm) <= 1,
-      published: publishedDisk(stateMachine, opened.memberId),
+      published: publishedDisk(logged, opened.memberId),
     });
     storage = make({
       identity,
       ...opened,
       initial,
+      logged,
       appliedTerm,
       options,
       ports,
@@ -254,25 +258,30 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
  * That is safe if the directory and the flags both have one member. If the flags name other machines, those have
  * probably restored the same backup, and each would serve a cluster of its own.
  */
-function checkOwner(options: MemberOptions, namesOthers: boolean, opened: OpenedLog, stateMachine: StateMachine): void {
-  if (!namesOthers && stateMachine.membership.list().length === 1) return;
-  const recorded = stateMachine.membership.get(opened.memberId);
+function checkOwner(
+  options: MemberOptions,
+  namesOthers: boolean,
+  memberId: MemberId,
+  members: readonly MemberRecord[],
+): void {
+  if (!namesOthers && members.length === 1) return;
+  const recorded = members.find(({ id }) => id === memberId);
   if (recorded === undefined || recorded.name === "" || recorded.name === options.name) return;
   if (recorded.peerUrls.some((url) => options.advertisePeerUrls.includes(url))) return;
   throw new BootError(
-    `--data-dir ${options.dataDir} belongs to member ${hexId(opened.memberId)} named "${recorded.name}" with peer URLs ` +
+    `--data-dir ${options.dataDir} belongs to member ${hexId(memberId)} named "${recorded.name}" with peer URLs ` +
       `${recorded.peerUrls.join(",")}, not to --name ${options.name}; to continue this member at other URLs, ` +
       adviseSelf(options, { clause: `start with --name ${shellWord(recorded.name)}` }, "update-url"),
   );
 }
 
 /** Refuses a cluster version above this member's version, because this member could not read all entries. */
-function checkClusterVersion(options: MemberOptions, stateMachine: StateMachine): void {
-  const cluster = parseVersion(stateMachine.membership.clusterVersion);
+function checkClusterVersion(options: MemberOptions, clusterVersion: string): void {
+  const cluster = parseVersion(clusterVersion);
   if (cluster === undefined || understands(cluster)) return;
   throw new BootError(
     `invalid downgrade; server version is lower than determined cluster version: ${options.serverVersion} is lower than ` +
-      `${stateMachine.membership.clusterVersion} of --data-dir ${options.dataDir}`,
+      `${clusterVersion} of --data-dir ${options.dataDir}`,
   );
 }
 

@@ -17,6 +17,7 @@ import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
 import { restoreOrClose, type Scan, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import type { IdentityFile } from "./identity-file.ts";
+import type { LoggedState } from "./logged-state.ts";
 import { type OpeningSteps, openStorage, type StorageParts } from "./opening.ts";
 import { openExtensionState } from "./extension-bucket.ts";
 import { checkReceivedDatabase, type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
@@ -30,6 +31,8 @@ export class Storage {
   readonly wal: Wal;
   readonly identity: IdentityFile;
   readonly initial: InitialState;
+  /** The state at the start, with the entries that the database lacked. */
+  readonly logged: LoggedState;
   /** The term of the entry at `initial.applied`. */
   readonly appliedTerm: Term;
   /** Members of the cluster that a new member joins. It answers them before its log contains the members. */
@@ -66,6 +69,7 @@ export class Storage {
     this.wal = parts.wal;
     this.identity = parts.identity;
     this.initial = parts.initial;
+    this.logged = parts.logged;
     this.appliedTerm = parts.appliedTerm;
     this.remotes = parts.remotes;
     this.options = parts.options;

@@ -2,9 +2,10 @@
 import { decodeMetadata } from "@quorate/api";
 import { BackendLockedError } from "@quorate/backend";
 import { type Disk, InvariantError, type MemberId, runAtOnce, silentLogger } from "@quorate/base";
-import { decodeV2Store, type MemberRecord, ClusterMembership } from "@quorate/state";
-import { readMetadata, Snapshotter } from "@quorate/wal";
+import { AppliedState, decodeV2Store, type MemberRecord, ClusterMembership } from "@quorate/state";
+import { readMetadata, readWal, Snapshotter } from "@quorate/wal";
 import { readOnlyTablesOf } from "../data-dir/database.ts";
+import { loggedMembers } from "../data-dir/logged-state.ts";
 import { readRemovalMarker } from "../data-dir/removal-marker.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
 import { pathsOf } from "../data-dir/opening.ts";
@@ -30,12 +31,24 @@ async function unlessDamaged<T>(read: () => T | Promise<T>): Promise<T | undefin
   }
 }
 
-async function membersIn(databasePath: string, ports: OfflinePorts): Promise<readonly MemberRecord[]> {
+/** Returns the members after the entries that the database lacks. If these remove `ownId`, returns those before. */
+async function membersIn(
+  databasePath: string,
+  walDir: string,
+  ownId: MemberId | undefined,
+  ports: OfflinePorts,
+): Promise<readonly MemberRecord[]> {
   const backend = await openOffline(databasePath, true, ports);
   try {
-    const membership = new ClusterMembership(readOnlyTablesOf(backend), 1);
+    const tables = readOnlyTablesOf(backend);
+    const membership = new ClusterMembership(tables, Number.POSITIVE_INFINITY);
     runAtOnce(membership.load());
-    return membership.list();
+    const appliedState = new AppliedState(tables.meta);
+    if (appliedState.confState !== undefined) membership.adoptConfState(appliedState.confState);
+    const { index, term } = appliedState;
+    const rest = await unlessDamaged(() => readWal(ports.disk, walDir, { index, term }));
+    const logged = rest && loggedMembers(rest, { membership, appliedState });
+    return logged?.some(({ id }) => id === ownId) === true ? logged : membership.list();
   } finally {
     await backend.close();
   }
@@ -55,7 +68,7 @@ export const loggedMemberId = (
   unlessDamaged(() => decodeMetadata(readMetadata(disk, pathsOf(directories).walDir)).nodeId);
 
 /**
- * Asks the database, and if that does not tell, the whole log and the newest Raft snapshot.
+ * Asks the database with the end of the log, and if they do not tell, the whole log and the newest Raft snapshot.
  *
  * @returns undefined if no file tells. @throws BackendLockedError if `lockWaitMs` is set, and the member runs.
  */
@@ -67,7 +80,7 @@ export async function storedMember(
   const ports = { ...given, logger: silentLogger };
   const { walDir, snapDir, databasePath } = pathsOf(directories);
   const logged = await loggedMemberId(directories, disk);
-  const applied = among(await unlessDamaged(() => membersIn(databasePath, ports)), logged);
+  const applied = among(await unlessDamaged(() => membersIn(databasePath, walDir, logged, ports)), logged);
   if (applied?.name) return applied;
   // The lists of a removed member no longer have it.
   const ended = await unlessDamaged(() => readRemovalMarker(disk, directories.dataDir));

@@ -37,7 +37,7 @@ test.each([
   const storage = {
     memberId: 1n,
     identity: { record: {}, save: async () => undefined },
-    stateMachine: { membership: { get: () => members[0], list: () => members } },
+    logged: { members },
   };
   const startedMs = clock.nowMs();
   const check = checkNoDuplicateMember({ advertisePeerUrls: [url], seedPeers: peers && "m2" }, ports, storage);

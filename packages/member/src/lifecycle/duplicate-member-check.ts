@@ -67,11 +67,11 @@ async function firstOf<T>(
 async function refuseIfRunning(
   options: MemberOptions,
   ports: MemberPorts,
-  { memberId, clusterId, identity, stateMachine: { membership } }: Storage,
+  { memberId, clusterId, identity, logged }: Storage,
 ): Promise<void> {
   const { clock, logger, machines, peers } = startPortsOf(options, ports);
-  const recorded = membership.get(memberId)?.peerUrls;
-  const others = membership.list().filter(({ id }) => id !== memberId);
+  const recorded = logged.members.find(({ id }) => id === memberId)?.peerUrls;
+  const others = logged.members.filter(({ id }) => id !== memberId);
   // Not a member yet, or already removed. A single member has nobody to disturb, so a copy may run for a test.
   if (recorded === undefined || others.length === 0) return;
   const checkAt = async (url: string): Promise<void> => {

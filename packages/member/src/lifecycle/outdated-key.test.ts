@@ -47,11 +47,12 @@ test.each([
     return clock.nowMs() < 2000 ? answered({ status: 200, body }) : { kind: "closed" };
   };
   const options = { clusterKey: { trust: () => trustOf(clock.nowMs() < 9000 ? "1" : "1a") } };
-  const voters = members.slice(0, count).map(({ id }) => id);
   const storage = {
     memberId: members[0].id,
     clusterId: members[0].clusterId,
-    stateMachine: { membership: { list: () => members, confState: () => ({ voters }) } },
+    // Only the log has the members.
+    logged: { members: members.map((member, at) => ({ ...member, isLearner: at >= count })) },
+    stateMachine: { membership: { list: () => [] } },
   };
   const wait = new KeyWait(options, { clock, logger: silentLogger, directory: { identity } }, storage);
   await clock.finish(wait.look());

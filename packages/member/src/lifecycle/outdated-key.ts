@@ -54,16 +54,17 @@ export class KeyWait {
     this.#options = options;
     this.#ports = startPortsOf(options, ports);
     this.#storage = storage;
-    this.#voters = storage.stateMachine.membership.confState().voters;
+    this.#voters = storage.logged.members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
   }
 
   /** Compares the key with those of the other members. */
   async look(): Promise<void> {
     const { clusterKey } = this.#options;
     if (clusterKey === undefined) return;
-    const { memberId, stateMachine } = this.#storage;
-    const urls = stateMachine.membership.list().flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
-    await Promise.all(urls.map((url) => this.#ask(url)));
+    const { memberId, logged, stateMachine } = this.#storage;
+    const known = [...logged.members, ...stateMachine.membership.list()];
+    const urls = new Set(known.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls)));
+    await Promise.all([...urls].map((url) => this.#ask(url)));
     const members = ofKind([...this.#reports.values()], "member");
     const reportsOf = (id: MemberId): At[] => members.filter(({ handshake }) => handshake.id === id);
     const newer = this.#voters.flatMap((id) => findOutdatedKey(clusterKey.trust(), reportsOf(id)) ?? []);

@@ -3,15 +3,19 @@ import { membersOf, oldHandshake, urlOf } from "../testing/handshakes.ts";
 import { LeftUrls } from "./left-urls.ts";
 
 /** The directory of m1 starts at `url`. Returns the numbers of the members that it does not call. */
-function barred({ url = urlOf(9), hasPeers = true, stored = [], seedPeers = [url], confirming }) {
+function barred({ url = urlOf(9), hasPeers = true, stored = [], seedPeers = [url], confirming, isApplied = true }) {
   const members = membersOf(1, 2, 3);
   const identity = {
     record: { leftUrls: stored.map(urlOf) },
     save: async (changes) => void Object.assign(identity.record, changes),
   };
-  const stateMachine = { membership: { list: () => members, get: () => members[0] } };
+  const stateMachine = {
+    membership: { list: () => (isApplied ? members : []) },
+    appliedState: { index: isApplied ? 3 : 0 },
+  };
+  const log = { initial: { entries: [{ index: 3 }] }, logged: { members } };
   const left = new LeftUrls(
-    { clusterId: 7n, identity, stateMachine, options: { advertisePeerUrls: [url] } },
+    { clusterId: 7n, memberId: members[0].id, identity, stateMachine, ...log, options: { advertisePeerUrls: [url] } },
     hasPeers,
     expect.unreachable,
   );
@@ -25,6 +29,7 @@ test.each([
   ["has only moved to TLS", { url: "https://m1:2380" }, ""],
   ["has moved with etcd's flags", { hasPeers: false, stored: [2] }, ""],
   ["lists only other copies", { seedPeers: [urlOf(8), urlOf(9)] }, "2,3"],
+  ["lists only other copies, and only its log has the members", { seedPeers: [urlOf(8)], isApplied: false }, "2,3"],
   ["lists a member", { seedPeers: [urlOf(2)] }, ""],
   ["has the former address of a member, and lists only itself", { url: urlOf(2) }, "3"],
   ["finds a member under another name", { confirming: oldHandshake(2) }, ""],

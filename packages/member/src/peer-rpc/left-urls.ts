@@ -23,7 +23,7 @@ export class LeftUrls {
     this.#storage = storage;
     this.#fail = fail;
     const { advertisePeerUrls } = storage.options;
-    const stored = storage.stateMachine.membership.get(storage.memberId)?.peerUrls;
+    const stored = storage.logged.members.find(({ id }) => id === storage.memberId)?.peerUrls;
     if (hasPeers && stored !== undefined && !overlap(stored, advertisePeerUrls))
       this.#set(this.#stored().filter((url) => !advertisePeerUrls.includes(url)));
     else if (!hasPeers || overlap(this.urls, advertisePeerUrls)) this.#set([]);
@@ -37,8 +37,12 @@ export class LeftUrls {
     return urls.some((url) => this.urls.includes(url));
   }
 
+  /** The URLs of the members. Until the log of the start is applied, those in the log count too. */
   #stored(): string[] {
-    return this.#storage.stateMachine.membership.list().flatMap(({ peerUrls }) => peerUrls);
+    const { initial, logged, stateMachine } = this.#storage;
+    const isBehind = stateMachine.appliedState.index < (initial.entries.at(-1)?.index ?? 0);
+    const members = [...stateMachine.membership.list(), ...(isBehind ? logged.members : [])];
+    return [...new Set(members.flatMap(({ peerUrls }) => peerUrls))];
   }
 
   #set(leftUrls: readonly string[]): void {

@@ -44,6 +44,8 @@ export interface ServerParts {
   readonly jwt: OpenedTokens;
   readonly overrides: ServerOverrides;
   readonly joiner: ServerJoiner | undefined;
+  /** The checks that must wait until the log is applied, but come before the first client. @throws BootError */
+  readonly lateCheck: (() => void) | undefined;
 }
 
 /**
@@ -116,9 +118,13 @@ export async function openServerParts(
   const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
   const quiet = { ...ports, directory: createPeerQueries(scheduler, silentLogger, dial) };
   const keyWait = new KeyWait(options, quiet, storage);
-  try {
+  const checkAuth = (): void => {
     checkRequiredAuth(overrides.authVariable, storage.stateMachine.auth.isEnabled);
     checkTokens(jwt, storage.stateMachine.auth, logger);
+  };
+  const lateCheck = storage.logged.mayToggleAuth ? checkAuth : undefined;
+  try {
+    if (lateCheck === undefined) checkAuth();
     // This process has just run the member, and the lost ones would only delay it.
     if (options.isRecovering !== true) {
       await keyWait.look();
@@ -130,5 +136,5 @@ export async function openServerParts(
     await storage.close();
     throw error;
   }
-  return { options, ports, storage, tls, access, dial, metrics, slowness, jwt, overrides, joiner, keyWait };
+  return { options, ports, storage, tls, access, dial, metrics, slowness, jwt, overrides, joiner, keyWait, lateCheck };
 }

@@ -224,7 +224,8 @@ async function serveOnce(
       return manager.notify({ isReady: true });
     },
     (error: unknown) => {
-      logger.log("fatal", "listener failed", { error: errorText(error) });
+      const message = error instanceof BootError ? startFailure(overrides.hooks) : "listener failed";
+      logger.log("fatal", message, { error: errorText(error) });
       fatalError ??= errorText(error);
       stopped(1);
     },
