@@ -256,7 +256,8 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
  *
  * A restore without flags makes one member named `default`, which Kubernetes' manual then starts with its usual flags.
  * That is safe if the directory and the flags both have one member. If the flags name other machines, those have
- * probably restored the same backup, and each would serve a cluster of its own.
+ * probably restored the same backup, and each would serve a cluster of its own. With `--force-new-cluster`, the
+ * operator asks for just that, and with this directory.
  */
 function checkOwner(
   options: MemberOptions,
@@ -264,7 +265,7 @@ function checkOwner(
   memberId: MemberId,
   members: readonly MemberRecord[],
 ): void {
-  if (!namesOthers && members.length === 1) return;
+  if (options.forceNewCluster === true || (!namesOthers && members.length === 1)) return;
   const recorded = members.find(({ id }) => id === memberId);
   if (recorded === undefined || recorded.name === "" || recorded.name === options.name) return;
   if (recorded.peerUrls.some((url) => options.advertisePeerUrls.includes(url))) return;

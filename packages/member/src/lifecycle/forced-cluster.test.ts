@@ -24,7 +24,9 @@ import { expect, test } from "vitest";
 import { BootError } from "../data-dir/boot-error.ts";
 import { replayMembership } from "../data-dir/older-members.ts";
 import type { IdentityAnswer } from "../options.ts";
-import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
+import { toJson } from "../records/json.ts";
+import { oldHandshake, reportOf } from "../testing/handshakes.ts";
+import { couldGoOnWithout, forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
 import { startPortsOf } from "./start-ports.ts";
 
 const id = (number: number) => BigInt(number) as MemberId;
@@ -54,6 +56,8 @@ const usual = {
   ignoreOpenPorts: undefined as boolean | undefined,
   portOfThird: { kind: "closed" } as IdentityAnswer,
   clusterOfThird: undefined as bigint | undefined,
+  membersOfThird: undefined as MemberRecord[] | undefined,
+  doesOriginalRun: false,
   isFenced: false,
   lastWriteAgeMs: 0,
 };
@@ -79,8 +83,9 @@ async function stoppedMember(differences: Partial<typeof usual> = {}) {
   const directory = {
     async members(urls: readonly string[]) {
       if (!isThird(urls) || facts.clusterOfThird === undefined) return { kind: "closed" };
-      return answered({ clusterId: facts.clusterOfThird });
+      return answered({ clusterId: facts.clusterOfThird, members: facts.membersOfThird ?? facts.members });
     },
+    runsAs: async () => answered(facts.doesOriginalRun),
     identity: async (urls: readonly string[]) => (isThird(urls) ? facts.portOfThird : { kind: "closed" }),
   };
   const logged: [string, LogFields | undefined][] = [];
@@ -167,12 +172,21 @@ test.each<[string, Partial<typeof usual>, number, number, number]>([
 );
 
 const silent = (isOpen: boolean): IdentityAnswer => timedOut(1000, isOpen);
+const pair = [member(1), member(3)];
+const ahead = toJson({ ...reportOf(oldHandshake(3, { commit: 12 })), members: [] });
 const stillRuns = `member ${hexId(id(3))} still runs at http://m3:2380`;
 const acceptsConnections = `the port of member ${hexId(id(3))} at http://m3:2380 accepts connections`;
 
 test.each<[string, Partial<typeof usual>, string]>([
   ["another member runs", { clusterOfThird: 9n }, stillRuns],
   ["another member runs, also with --ignore-open-ports", { clusterOfThird: 9n, ignoreOpenPorts: true }, stillRuns],
+  ["the other of two was forced itself", { members: pair, clusterOfThird: 9n, membersOfThird: [member(3)] }, stillRuns],
+  ["the other of two runs with the original", { members: pair, clusterOfThird: 9n, doesOriginalRun: true }, stillRuns],
+  [
+    "the other of two has committed entries that this log lacks",
+    { members: pair, clusterOfThird: 9n, portOfThird: answered({ status: 200, body: ahead }) },
+    stillRuns,
+  ],
   ["another member is paused", { portOfThird: silent(true) }, acceptsConnections],
   [
     "another program has the port of a member",
@@ -195,6 +209,8 @@ test.each<[string, Partial<typeof usual>, string]>([
 });
 
 test.each<[string, Partial<typeof usual>]>([
+  ["the other of two is paused", { members: pair, portOfThird: silent(true) }],
+  ["the other of two runs, and has no quorum without this one", { members: pair, clusterOfThird: 9n }],
   ["the machine of a member does not answer", { portOfThird: silent(false) }],
   [
     "--ignore-open-ports excuses another cluster",
@@ -212,7 +228,7 @@ test.each<[string, Partial<typeof usual>]>([
   expect(durable).toHaveLength(1);
 });
 
-test("a second forced start with other members is refused, until there was a start without the flag", async () => {
+test("a second forced start with other members that could be a quorum is refused, until there was a start without the flag", async () => {
   const { force, forget, isMarkedAfterPowerCut } = await stoppedMember();
   await force();
   expect(isMarkedAfterPowerCut()).toBe(true);
@@ -227,4 +243,38 @@ test("a forced start of the only member writes no entry, but warns and remembers
   expect(await force()).toMatchObject({ entries: usual.entries, hardState: usual.hardState });
   expect(logged).toEqual([[expect.stringContaining("--force-new-cluster has no effect"), undefined]]);
   expect([appended, isMarkedAfterPowerCut()]).toEqual([[], true]);
+});
+
+test.each<[string, Partial<typeof usual>, boolean]>([
+  ["one other voter", { members: pair }, true],
+  ["one other voter and two learners", { members: [...pair, member(4, true), member(5, true)] }, true],
+  [
+    "two other voters, one of them in the log only",
+    { members: pair, entries: [change(ConfChangeType.addNode, 4, 11)] },
+    false,
+  ],
+  ["two other voters, and an uncommitted removal", { entries: [change(ConfChangeType.removeNode, 2, 11)] }, false],
+  [
+    "two other voters, and a committed removal",
+    { entries: [change(ConfChangeType.removeNode, 2, 11)], hardState: { ...usual.hardState, commit: 11 } },
+    true,
+  ],
+])("whether a second forced start goes on with %s", async (_who, facts, goesOn) => {
+  const { force, appended } = await stoppedMember(facts);
+  await force();
+  await force().catch((error: unknown) => expect(String(error)).toContain("an earlier start had this flag"));
+  expect(appended).toHaveLength(goesOn ? 2 : 1);
+});
+
+test.each([
+  [[1], [], false],
+  [[1, 2], [], false],
+  [[2], [], true],
+  [[1, 2, 3], [], true],
+  [[1, 2, 3, 4], [], true],
+  [[2, 3], [1, 2], false],
+  [[1, 2], [2, 3], false],
+  [[2, 3], [1, 2, 3], true],
+])("whether the voters %j and the outgoing voters %j could go on without member 1", (voters, outgoing, could) => {
+  expect(couldGoOnWithout(id(1), [{ ...joint, voters: voters.map(id), votersOutgoing: outgoing.map(id) }])).toBe(could);
 });

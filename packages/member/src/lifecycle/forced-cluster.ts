@@ -1,26 +1,28 @@
 /** `--force-new-cluster`: one member goes on alone when more than half of the members are lost. */
-import { hexId, type LogIndex } from "@quorate/base";
-import { ConfChangeType, encodeConfChange, encodeConfChangeV2, type Entry, EntryType, newEntry } from "@quorate/raft";
+import { hexId, type LogIndex, type MemberId } from "@quorate/base";
 import {
-  changeContext,
-  type JointChange,
-  type MemberRecord,
-  type ClusterMembership,
-  type StateMachine,
-  toRaftChange,
-} from "@quorate/state";
+  ConfChangeType,
+  type ConfState,
+  encodeConfChange,
+  encodeConfChangeV2,
+  type Entry,
+  EntryType,
+  newEntry,
+} from "@quorate/raft";
+import { changeContext, type JointChange, type MemberRecord, type StateMachine, toRaftChange } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import { isKnownAsLost } from "../data-dir/identity-file.ts";
 import type { OpenedLog } from "../data-dir/log-opening.ts";
-import { replayMembership } from "../data-dir/older-members.ts";
+import { finalMembership, possibleMemberships } from "../data-dir/logged-state.ts";
 import { removeOwn } from "../data-dir/removing.ts";
 import { jumpEntry } from "../data-dir/revision-jump.ts";
-import type { MemberOptions } from "../options.ts";
+import type { MemberOptions, RemoteMember } from "../options.ts";
 import type { StartPorts } from "./start-ports.ts";
 
 /**
  * This file exists from a forced start until the next one without the flag. If the flag stays in a service file, and new
- * members have joined, the next boot of all machines would remove them again. They could go on as a second cluster.
+ * members have joined, the next boot of all machines would remove them again. If they are a quorum, they could go on as a
+ * second cluster.
  */
 const markerIn = (dataDir: string): string => `${dataDir}/member/forced-new-cluster`;
 /** The marker file for `--jump-revision`. Without it, a forgotten flag would compact the history at each start. */
@@ -40,43 +42,67 @@ export async function forgetForcedCluster({ dataDir }: MemberOptions, { disk }: 
   await disk.syncDirectory(`${dataDir}/member`);
 }
 
-/** Returns the members after all entries of the log. */
-export function finalMembership({ entries }: OpenedLog, { appliedState, membership }: StateMachine): ClusterMembership {
-  return replayMembership(
-    {
-      members: membership.list(),
-      removed: membership.removed(),
-      clusterVersion: membership.clusterVersion,
-      confState: membership.confState(),
-    },
-    entries.filter(({ index }) => index > appliedState.index),
-    membership.learnersMax,
+/** What a member of this cluster that still runs has told. */
+interface RunningPeer {
+  readonly members: readonly RemoteMember[];
+  /** It has committed entries that this log lacks, as if this directory were an older copy. */
+  readonly isAhead: boolean;
+  /** Another process runs as this member. */
+  readonly hasOriginal: boolean;
+}
+
+const isQuorumWithout = (self: MemberId, voters: readonly MemberId[]): boolean =>
+  2 * voters.filter((id) => id !== self).length > voters.length;
+
+/**
+ * Tells whether the other members could be a quorum without this one. Only then can they have writes that it lacks, or go
+ * on as a second cluster. Of two voters, neither commits anything alone, so Pacemaker forces the survivor at each loss.
+ *
+ * @param configurations each one that may be in effect according to this member's log.
+ */
+export function couldGoOnWithout(self: MemberId, configurations: readonly ConfState[], peer?: RunningPeer): boolean {
+  const theirVoters = peer?.members.flatMap(({ id, isLearner }) => (isLearner ? [] : id)) ?? [];
+  if (peer?.isAhead === true || peer?.hasOriginal === true || isQuorumWithout(self, theirVoters)) return true;
+  return configurations.some(
+    ({ voters, votersOutgoing }) =>
+      isQuorumWithout(self, voters) && (votersOutgoing.length === 0 || isQuorumWithout(self, votersOutgoing)),
   );
 }
 
 /**
- * Checks that no other member runs. Otherwise the old and the new cluster would run at the same time with the same IDs.
+ * Checks that no other member runs that could go on. Otherwise the old and the new cluster would run at the same time
+ * with the same IDs.
  *
  * @throws BootError that names a running member.
  */
 async function checkOthersAreGone(
   others: readonly MemberRecord[],
-  { clusterId }: OpenedLog,
+  configurations: readonly ConfState[],
+  { clusterId, memberId, entries, snapshot }: OpenedLog,
   { ignoreOpenPorts }: MemberOptions,
   { machines }: StartPorts,
 ): Promise<void> {
+  const lastIndex = (entries.at(-1) ?? snapshot?.metadata)?.index ?? 0;
+  const isHarmless = ignoreOpenPorts === true || !couldGoOnWithout(memberId, configurations);
   await Promise.all(
     others.map(async ({ id, peerUrls }) => {
       const [remote, port] = await Promise.all([machines.members(peerUrls), machines.ask(peerUrls, "report", {})]);
+      const report = port.kind === "answer" ? port.value : undefined;
       const where = peerUrls.join(",");
       if (remote.kind === "answer" && remote.value.clusterId === clusterId) {
+        const { members } = remote.value;
+        const ownUrls = members.find((member) => member.id === memberId)?.peerUrls ?? [];
+        const runs = await Promise.all(ownUrls.map((url) => machines.runsAs([url], { clusterId, memberId })));
+        const hasOriginal = runs.some((result) => result.kind === "answer" && result.value);
+        const isAhead = report?.kind === "member" && report.handshake.commit > lastIndex;
+        if (!couldGoOnWithout(memberId, configurations, { members, isAhead, hasOriginal })) return;
         throw new BootError(
           `--force-new-cluster: member ${hexId(id)} still runs at ${where}. This flag is for a cluster that has ` +
             "lost more than half of its members. If the cluster works, remove the flag; otherwise stop all other members first",
         );
       }
-      if (ignoreOpenPorts === true || port.kind === "closed" || (port.kind === "unknown" && !port.isOpen)) return;
-      if (port.kind === "answer" && port.value.kind === "waiting") return;
+      if (isHarmless || port.kind === "closed" || (port.kind === "unknown" && !port.isOpen)) return;
+      if (report?.kind === "waiting") return;
       throw new BootError(
         `--force-new-cluster: the port of member ${hexId(id)} at ${where} accepts connections, so the member may be ` +
           "paused or starting. Stop it first. If another program has this port, add --ignore-open-ports",
@@ -186,8 +212,13 @@ export async function forceNewCluster(
     ports.logger.log("warn", "--force-new-cluster has no effect: the cluster has only this member; remove the flag");
     return opened;
   }
-  await checkOthersAreGone(others, opened, options, ports);
-  if (removals.length > 0 && ports.disk.info(markerIn(options.dataDir)) !== undefined) {
+  const configurations = possibleMemberships(opened, stateMachine).map((membership) => membership.confState());
+  await checkOthersAreGone(others, configurations, opened, options, ports);
+  if (
+    removals.length > 0 &&
+    couldGoOnWithout(memberId, configurations) &&
+    ports.disk.info(markerIn(options.dataDir)) !== undefined
+  ) {
     throw new BootError(
       "--force-new-cluster: an earlier start had this flag, and members were added since then. Remove the flag. If most " +
         "members are lost again, start once without the flag, and then with it",

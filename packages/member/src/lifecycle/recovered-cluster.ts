@@ -21,7 +21,8 @@ import { forcedKey, replacingKey } from "../records/row-keys.ts";
 import { settingsOf } from "../records/settings.ts";
 import { isStandby, pinRow } from "../records/spares.ts";
 import { largestOdd, spread } from "../records/spreading.ts";
-import { appendCommitted, changesFor, finalMembership, jointEntry } from "./forced-cluster.ts";
+import { finalMembership } from "../data-dir/logged-state.ts";
+import { appendCommitted, changesFor, jointEntry } from "./forced-cluster.ts";
 
 /** Returns the standbys that vote next to `self`, so that the site which is left has an odd number of voters. */
 function votingStandbys(stateMachine: StateMachine, self: MemberRecord, others: readonly MemberRecord[]): MemberId[] {

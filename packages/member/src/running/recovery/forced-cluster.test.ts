@@ -64,7 +64,7 @@ test.each([
   }
 });
 
-test("a forced new cluster does not remove members that were added later, if the flag is still set", async () => {
+test("a forced new cluster does not remove a quorum that was added later, if the flag is still set", async () => {
   const old = await MemoryCluster.start(3);
   const { disk } = old.node("m1");
   await old.settle(old.node("m1").running.stop());
@@ -74,16 +74,36 @@ test("a forced new cluster does not remove members that were added later, if the
   for (let start = 0; start < 2; start++) {
     const alone = await cluster.boot("m1");
     await cluster.clock.until(() => alone.isLeader);
-    if (start === 1) await cluster.settle(alone.changes.add(["http://m4:2380"], true));
-    await cluster.settle(alone.stop());
+    for (const name of start === 1 ? ["m4", "m5"] : []) {
+      const node = new Node(name);
+      node.overrides = { forceNewCluster: false };
+      cluster.nodes.set(name, node);
+      await cluster.clock.advance(6000);
+      await cluster.settle(alone.changes.add([node.url], false));
+      await cluster.settle((await cluster.boot(name, "existing")).whenReady());
+    }
+    for (const member of cluster.up()) await cluster.settle(member.stop());
   }
+  for (const name of ["m4", "m5"]) cluster.nodes.delete(name);
   await expect(cluster.boot("m1")).rejects.toThrow("an earlier start had this flag");
   const normal = new MemoryCluster();
   normal.nodes.set("m1", new Node("m1", disk));
   const member = await normal.boot("m1");
-  await normal.clock.until(() => member.isLeader);
   await normal.settle(member.stop());
   const again = await cluster.boot("m1");
   await cluster.clock.until(() => again.isLeader);
   expect(again.stateMachine.membership.list()).toHaveLength(1);
+});
+
+test("a forced start continues a directory with another name and URL, even if the flags list other members", async () => {
+  const old = await MemoryCluster.start(1);
+  await old.settle(old.put(old.node("m1").running, "k", "v"));
+  await old.settle(old.node("m1").running.stop());
+  const cluster = new MemoryCluster();
+  for (const node of [new Node("n1", old.node("m1").disk), new Node("n2")]) cluster.nodes.set(node.name, node);
+  await expect(cluster.boot("n1")).rejects.toThrow('named "m1"');
+  cluster.node("n1").overrides = { forceNewCluster: true };
+  const member = await cluster.boot("n1");
+  await cluster.settle(member.whenReady());
+  expect(valueAt(member, "k")).toBe("v");
 });
