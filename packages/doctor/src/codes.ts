@@ -80,6 +80,7 @@ export const findingCodes = {
     "peer-connections-fail": "Members work over their open connections, but new ones get no answer.",
     "peer-port-weaker":
       "Users or certificates protect the client port, but strangers or clients can use the peer port.",
+    "peer-url-default": "The cluster has stored etcd's default peer URL for a member whose flags name another one.",
     "peer-url-unreachable": "A member does not listen at the peer URL that the cluster has stored for it.",
     "quota-nearly-full": "A database has reached 80 % of its quota, or 95 % while compact-near-quota works.",
     "revocation-missing": "A member lacks a revocation of the cluster key, so it accepts revoked credentials.",

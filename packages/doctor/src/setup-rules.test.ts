@@ -214,3 +214,19 @@ test.each([
   ],
   ["a burst is no finding", [{}, {}, filled], []],
 ])("memory budgets: %s", check);
+
+const storing = (stored, flag) => ({
+  size: 1,
+  m1: { peerUrls: [stored], args: flag === undefined ? [] : [`--initial-advertise-peer-urls=${flag}`] },
+});
+
+test.each([
+  [
+    "the flag names another URL",
+    storing("http://localhost:2380", "http://m1:2380"),
+    [{ name: "warning peer-url-default m1" }],
+  ],
+  ["the flag names the same address", storing("http://localhost:2380", "http://127.0.0.1:2380"), []],
+  ["there is no flag", storing("http://localhost:2380", undefined), []],
+  ["the URL of the flag is stored", storing("http://m1:2380", "http://m1:2380"), []],
+])("etcd's default peer URL: %s", check);

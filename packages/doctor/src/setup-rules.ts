@@ -1,5 +1,5 @@
-/** Finds different versions, and TLS flags that enforce nothing. */
-import { plural } from "@quorate/base";
+/** Finds different versions, TLS flags that enforce nothing, and a peer URL that nobody has chosen. */
+import { hexId, plural } from "@quorate/base";
 import { isTooOld, oldestPeerRelease, upgradeAdvice } from "@quorate/base/release";
 import { certificateFindings } from "./certificate-rules.ts";
 import { type RuleContext, flagOf } from "./rule-context.ts";
@@ -109,11 +109,28 @@ function refusedFilesFindings({ label, view }: ObservedMember): Finding[] {
   ];
 }
 
+/** etcd's default stays in the list of members after a restore or a first start without the flag. */
+function defaultUrlFindings(c: RuleContext, member: ObservedMember): Finding[] {
+  const { id, label, view, peerUrls } = member;
+  const isDefault = (urls: string): boolean => /^http:\/\/(localhost|127\.0\.0\.1):2380$/.test(urls);
+  const advertised = view && flagOf(view, "initial-advertise-peer-urls");
+  if (advertised === undefined || isDefault(advertised) || !isDefault(peerUrls.join())) return [];
+  const command = c.ctl(["member", "update", hexId(id), `--peer-urls=${advertised}`]);
+  return [
+    warning("peer-url-default", label, {
+      title: `the cluster has stored ${peerUrls.join()} for ${label}, so no other machine can join`,
+      evidence: [`it runs with --initial-advertise-peer-urls=${advertised}, but the stored URL counts`],
+      steps: [{ text: "Record its peer URL before you add a member.", command }],
+    }),
+  ];
+}
+
 export function setupFindings(c: RuleContext): Finding[] {
   return [
     ...versionFindings(c),
     ...certificateFindings(c),
     ...portFindings(c),
+    ...c.observation.members.flatMap((member) => defaultUrlFindings(c, member)),
     ...c.observation.members.flatMap(enforcementFindings),
     ...c.observation.members.flatMap(refusedFilesFindings),
   ];

@@ -4,6 +4,7 @@ import { AttributePublisher } from "./publishing/attribute-publisher.ts";
 import { AddressChange } from "./addresses/address-change.ts";
 import { BlockedMachines } from "./joining/blocked-machines.ts";
 import { FlagComparison } from "./addresses/flag-comparison.ts";
+import { recordRestoredUrl } from "./addresses/restored-url.ts";
 import { ChangeQueue } from "./membership/3-proposal/change-queue.ts";
 import { MembershipChanges } from "./membership/1-request/changes.ts";
 import { ClusterVersionMonitor } from "./versions/cluster-version-monitor.ts";
@@ -164,8 +165,13 @@ export class MemberParts implements LoopParts {
         : new SeedPeerWatch(context, ports.peers, this.addressChange, onStop);
     this.recovery = new RecoveryOrders(context, this.requests, onStop);
     this.extensionState = new ExtensionStateKeeper(context, this.requests);
-    this.publisher = new AttributePublisher(context, this.requests, this.leadership, () =>
-      this.extensionState.extensionChange(),
+    this.publisher = new AttributePublisher(
+      context,
+      this.requests,
+      this.leadership,
+      () => this.extensionState.extensionChange(),
+      // `quorate start` records its address through `SeedPeerWatch`.
+      async () => (ports.peers === undefined ? await recordRestoredUrl(context, this.changeRequests) : undefined),
     );
     this.clusterVersion = new ClusterVersionMonitor(context, this.requests);
     this.downgrade = new DowngradeMonitor(context, this.requests);

@@ -7,7 +7,7 @@ import { memberCommand, label } from "../membership/advice.ts";
 import { viewOf } from "../membership/2-decision/reconfiguration.ts";
 
 /** The value of `--initial-advertise-peer-urls` if the operator has given none. */
-const defaultPeerUrl = "http://localhost:2380";
+export const defaultPeerUrl = "http://localhost:2380";
 /** Without a leader, the stored members are compared after this number of election timeouts. */
 const patienceElections = 3;
 const repeatMs = 60_000;

@@ -16,20 +16,24 @@ export class AttributePublisher {
   readonly #requests: Pick<Requests, "proposeWithExtension" | "proposeV2">;
   readonly #leadership: Pick<Leadership, "whenLeaderKnown">;
   readonly #extensionChange: () => ExtensionChange;
+  readonly #prepare: () => Promise<void>;
   #isPublished = false;
   #stopped = false;
   #onPublished: (() => void)[] = [];
 
+  /** @param prepare runs before each attempt, when there is a leader. */
   constructor(
     context: MemberContext,
     requests: Pick<Requests, "proposeWithExtension" | "proposeV2">,
     leadership: Pick<Leadership, "whenLeaderKnown">,
     extensionChange: () => ExtensionChange,
+    prepare: () => Promise<void> = () => Promise.resolve(),
   ) {
     this.#context = context;
     this.#requests = requests;
     this.#leadership = leadership;
     this.#extensionChange = extensionChange;
+    this.#prepare = prepare;
   }
 
   start(): void {
@@ -80,6 +84,7 @@ export class AttributePublisher {
     // The members that elected the leader are running, so they can report their versions.
     await this.#leadership.whenLeaderKnown();
     await this.#whenJoined();
+    await this.#prepare();
     const isV2 = await this.#needsV2Requests();
     await new Promise((settle, fail) => {
       if (isV2) {
