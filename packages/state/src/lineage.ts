@@ -14,7 +14,15 @@ export interface Span {
   mark: number;
   /** The revision of the keys before `from`. 0 if it is unknown. */
   readonly revision: number;
+  /**
+   * For a restore: a checksum of the users, roles and alarms, which change without a new revision. Releases up to 0.11.0
+   * do not know it, so it is no part of the mark.
+   */
+  readonly setup?: number;
 }
+
+/** The checksums of a restored backup. */
+export type RestoreOrigin = Required<Pick<Span, "mark" | "setup">>;
 
 /** A leader begins its term with an empty entry. A first start, a restore and a recovery do not. */
 export const isByOperator = ({ from, markIndex }: Span): boolean => markIndex === from;
@@ -62,8 +70,8 @@ export class Lineage {
   }
 
   /** Begins with the entries up to `index` that a restore has written. */
-  beginRestored(index: LogIndex, origin: number): void {
-    this.#begin({ term: 1, from: 1, to: index, isWhole: true, markIndex: 1, mark: origin, revision: 0 });
+  beginRestored(index: LogIndex, origin: RestoreOrigin): void {
+    this.#begin({ term: 1, from: 1, to: index, isWhole: true, markIndex: 1, revision: 0, ...origin });
   }
 
   /** Adds the next entry. @param revision before this entry, or 0. It is used only for the first entry of a term. */
@@ -90,7 +98,10 @@ export class Lineage {
 
 /** Returns the form of spans in JSON. */
 export const spansToJson = (spans: readonly Span[]): number[][] =>
-  spans.map((span) => [span.term, span.from, span.to, Number(span.isWhole), span.markIndex, span.mark, span.revision]);
+  spans.map(({ term, from, to, isWhole, markIndex, mark, revision, setup }) => {
+    const numbers = [term, from, to, Number(isWhole), markIndex, mark, revision];
+    return setup === undefined ? numbers : [...numbers, setup];
+  });
 
 /** @throws TypeError if `json` does not come from `spansToJson`. */
 export function spansFromJson(json: unknown): Span[] {
@@ -98,7 +109,7 @@ export function spansFromJson(json: unknown): Span[] {
   if (spans.length > kept.all) throw new TypeError("a lineage is too long");
   return spans.map((numbers) => {
     if (!numbers.every((number) => Number.isSafeInteger(number))) throw new TypeError("a span is malformed");
-    const [term = 0, from = 0, to = 0, whole, markIndex = 0, mark = 0, revision = 0] = numbers;
-    return { term, from, to, isWhole: whole === 1, markIndex, mark, revision };
+    const [term = 0, from = 0, to = 0, whole, markIndex = 0, mark = 0, revision = 0, setup] = numbers;
+    return { term, from, to, isWhole: whole === 1, markIndex, mark, revision, ...(setup !== undefined && { setup }) };
   });
 }

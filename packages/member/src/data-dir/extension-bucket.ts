@@ -3,14 +3,24 @@ import type { Backend } from "@quorate/backend";
 import { type ClusterId, crc32cUpdate, emptyBytes, utf8Encode } from "@quorate/base";
 import type { MvccStore } from "@quorate/mvcc";
 import type { InitialState } from "@quorate/raft";
-import { Lineage, extensionBucketName, type ExtensionTable, type Span } from "@quorate/state";
-import type { State } from "./database.ts";
+import {
+  Lineage,
+  extensionBucketName,
+  type ExtensionTable,
+  type RestoreOrigin,
+  type Span,
+  userRecords,
+  usesAuthentication,
+} from "@quorate/state";
+import { readOnlyTablesOf, type State } from "./database.ts";
 
 /** What is known about the entries that a database contains. Its own row `term` is not enough: etcd 3.4 leaves it old. */
 interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" | "entries"> {
   /** The lineage of the database that a received one replaces. */
   readonly earlier?: readonly Span[];
 }
+
+type StoreRevisions = Pick<MvccStore, "revision" | "compactRevision">;
 
 /** How many of the newest rows `originOf` hashes, to distinguish two backups with the same revision. */
 const comparedRows = 100;
@@ -27,14 +37,8 @@ export function extensionTableOf({ batch }: Backend): ExtensionTable {
   };
 }
 
-/**
- * Returns a checksum of a restored backup, and 0 if it has no content. It is computed from the database, because etcd's
- * tools restore backups too.
- */
-export function originOf(
-  backend: Backend,
-  { revision, compactRevision }: Pick<MvccStore, "revision" | "compactRevision">,
-): number {
+/** Returns a checksum of the keys and leases, and 0 if there are none. */
+function keysChecksum(backend: Backend, { revision, compactRevision }: StoreRevisions): number {
   const cursor = backend.batch.cursor(utf8Encode("key"));
   // Tools differ in whether they compact the revision to which they jump. Their restores still have the same data.
   const isJump = compactRevision === revision - 1 && cursor.last() && cursor.value.length === 0;
@@ -49,6 +53,29 @@ export function originOf(
   });
   return sum;
 }
+
+/**
+ * Leaves out the passwords, because each member of etcd 3.4 stores another hash for the same one. A new password raises
+ * the revision of the users.
+ */
+function setupChecksum(backend: Backend): number {
+  const tables = readOnlyTablesOf(backend);
+  let sum = 0;
+  const add = (bytes: Uint8Array): undefined => void (sum = crc32cUpdate(sum, bytes));
+  // etcd stores the first revision of the users, and Quorate only later ones.
+  add(tables.auth.get(utf8Encode("authRevision")) ?? Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1));
+  add(Uint8Array.of(Number(usesAuthentication(tables))));
+  for (const { name, roles } of userRecords(tables.authUsers).all()) add(utf8Encode(JSON.stringify([name, roles])));
+  tables.authRoles.range(emptyBytes, undefined, (_name, row) => add(row));
+  tables.alarm.range(emptyBytes, undefined, add);
+  return sum;
+}
+
+/** Returns the checksums of a restored backup. They come from the database, because etcd's tools restore backups too. */
+export const originOf = (backend: Backend, store: StoreRevisions): RestoreOrigin => ({
+  mark: keysChecksum(backend, store),
+  setup: setupChecksum(backend),
+});
 
 /**
  * Reads the bucket. If it is missing or stale, the lineage is rebuilt from the log, as far as the log reaches back.

@@ -1,6 +1,6 @@
 /** A restore on a disk in memory. The package `crash` cuts the power at each of its operations. */
 import { createHash } from "node:crypto";
-import { decodeMetadata } from "@quorate/api";
+import { AlarmType, authpb, decodeMetadata, encodeAlarmMember } from "@quorate/api";
 import { DiskError, type DiskFile, emptyBytes, type LogFields, utf8Encode } from "@quorate/base";
 import { MemoryDisk, type MemoryDiskOptions, VirtualClock } from "@quorate/base/testing";
 import { decodeV2Store } from "@quorate/state";
@@ -80,6 +80,68 @@ test.each([
     await restored.clock.until(() => valueAt(a, "k") === "3" && valueAt(b, "k") === "3");
   },
 );
+
+const user = (password: string) => authpb.encodeUser({ name: utf8Encode("eve"), password: utf8Encode(password) });
+const withRow = async (bucket: string, key: Uint8Array, row: Uint8Array) =>
+  withChecksum(
+    await changedDatabase(source, database, (batch) => {
+      batch.put(batch.createBucket(utf8Encode("authUsers")), utf8Encode("eve"), user("one hash"));
+      batch.put(batch.createBucket(utf8Encode(bucket)), key, row);
+    }),
+  );
+
+test.each([
+  ["a user", false, "authUsers", utf8Encode("bob"), authpb.encodeUser({ name: utf8Encode("bob") })],
+  ["a role", false, "authRoles", utf8Encode("r"), authpb.encodeRole({ name: utf8Encode("r") })],
+  ["the revision of the users", false, "auth", utf8Encode("authRevision"), Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 9)],
+  ["authentication", false, "auth", utf8Encode("authEnabled"), Uint8Array.of(1)],
+  ["an alarm", false, "alarm", encodeAlarmMember({ memberId: 7n, alarm: AlarmType.NOSPACE }), emptyBytes],
+  ["the hash of one password, as in etcd 3.4", true, "authUsers", utf8Encode("eve"), user("another hash")],
+])(
+  "members from snapshots of one revision that differ in %s serve together: %s",
+  async (_what, serves, bucket, key, row) => {
+    const logged: string[] = [];
+    const restored = new MemoryCluster({
+      logger: {
+        log: (_level, text, fields) =>
+          void logged.push(
+            `${text} ${Object.values(fields ?? {})
+              .map(String)
+              .join()}`,
+          ),
+      },
+    });
+    const backups = {
+      a: await withRow("authUsers", utf8Encode("eve"), user("one hash")),
+      b: await withRow(bucket, key, row),
+    };
+    for (const [name, backup] of Object.entries(backups)) {
+      const { disk, restore } = machineWith(backup);
+      await restore({ memberId: idOf(name), bumpRevision: 100 });
+      restored.nodes.set(name, new Node(name, disk));
+    }
+    for (const name of ["a", "b"]) await restored.boot(name);
+    await restored.clock.advance(10_000);
+    expect([restored.leader() !== undefined, logged.join().includes("need the same snapshot")]).toEqual([
+      serves,
+      !serves,
+    ]);
+  },
+);
+
+test.each([
+  ["http://localhost:2380", "http://a:2380"],
+  ["http://chosen:2380", "http://chosen:2380"],
+])("the only member of a restore with the peer URL %s has %s when it is ready", async (url, expected) => {
+  const { disk, restore } = machineWith();
+  const alone = newCluster(new Map([["default", [url]]]), "restored");
+  await restore({ cluster: alone, memberId: alone.members[0].id });
+  const restored = new MemoryCluster();
+  restored.nodes.set("a", new Node("a", disk));
+  const member = await restored.boot("a");
+  await restored.clock.finish(member.publisher.whenPublished());
+  expect(member.stateMachine.membership.list()).toMatchObject([{ name: "a", peerUrls: [expected] }]);
+});
 
 test("a restore writes the log and the Raft snapshot from which etcd reads the members", async () => {
   const { disk, logger, restore } = machineWith();

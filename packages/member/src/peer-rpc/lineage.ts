@@ -17,10 +17,11 @@ export type LogRelation =
   /** They are blank, or their lineages do not overlap. */
   | { readonly kind: "unknown" };
 
-/** Tells whether two spans of one term come from different leaders. */
+/** Tells whether two spans of one term come from different leaders, or from different backups. */
 function differ(a: Span, b: Span): boolean {
   if ((a.isWhole && b.from < a.from) || (b.isWhole && a.from < b.from)) return true;
   if (!a.isWhole || !b.isWhole) return false;
+  if (a.setup !== undefined && b.setup !== undefined && a.setup !== b.setup) return true;
   const reaches = (one: Span, other: Span): boolean => one.markIndex > 0 && one.markIndex <= other.to;
   return (reaches(a, b) || reaches(b, a)) && (a.markIndex !== b.markIndex || a.mark !== b.mark);
 }

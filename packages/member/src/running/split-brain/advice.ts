@@ -45,10 +45,14 @@ function prevails(handshake: Handshake, other: Handshake): boolean {
 }
 
 function causeOf(own: Handshake, { handshake, conflict }: Pick<ConflictingPeer, "handshake" | "conflict">): string {
-  if (conflict.isOtherCluster) return "another cluster with the same member IDs";
+  const sameSnapshot = "all members of a restored cluster need the same snapshot";
+  const isNewlyRestored = [own, handshake].some((one) => isBlank(one) && one.bootstrapIndex === 1);
+  if (conflict.isOtherCluster)
+    return isNewlyRestored
+      ? `another cluster: ${sameSnapshot}, restored with the same options`
+      : "another cluster with the same member IDs";
   if (conflict.isOtherDiskLost) return "another timeline, on a new disk: it was wiped or restored from a backup";
-  if (isBlank(own) || isBlank(handshake))
-    return "another timeline: all members of a restored cluster need the same backup";
+  if (isBlank(own) || isBlank(handshake)) return `another timeline: ${sameSnapshot}`;
   return "another timeline: the logs have forked, as after the rollback of a disk";
 }
 
