@@ -115,13 +115,13 @@ test.skipIf(realBinary("etcdutl-3.6") === undefined)(
   },
 );
 
-for (const program of ["quorate", "etcd-3.6"])
+for (const [program, ...flags] of [["quorate"], ["quorate", "--force-new-cluster"], ["etcd-3.6"]])
   test.skipIf(serverCommand(program) === undefined)(
-    `a second member joins ${program} after a restore with only --data-dir, and doctor's advice`,
+    `a second member joins ${[program, ...flags].join(" ")} after a restore with only --data-dir, and doctor's advice`,
     slow,
     async () => {
       const [file] = await snapshots();
-      const cluster = await ServerCluster.create(scope, { program, members: 1 });
+      const cluster = await ServerCluster.create(scope, { program, members: 1, flags });
       const [first] = cluster.members;
       await restore(ownBinary("quorateutl"), file, `--data-dir=${first.dataDir}`);
       cluster.startAll();
@@ -133,6 +133,7 @@ for (const program of ["quorate", "etcd-3.6"])
       if (advice !== undefined) await ctlOk(advice.split(" "), at);
       const second = await cluster.join();
       await ctlOk(["member", "add", second.name, `--peer-urls=${second.peerUrl}`], at);
+      second.flags = second.flags.filter((flag) => !flags.includes(flag));
       second.start();
       await second.ready();
       expect(await ctlOk(["get", "k"], { endpoints: [second.clientUrl] })).toBe("k\nv\n");
