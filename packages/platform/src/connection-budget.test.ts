@@ -135,6 +135,13 @@ test.each([
   },
 );
 
+test("an idle connection of a scraper is not closed for clients", async () => {
+  const { clock, budget, open } = budgetShortOf("memory");
+  const scrapers = open(1, false, budget.withReserve());
+  await clock.advance(60_000);
+  expect([closedOf(open(31, true)), closedOf(scrapers)]).toEqual([[30], []]);
+});
+
 test("the metrics port takes more connections than its reserve while there is room", () => {
   const { budget, open } = budgetShortOf("memory");
   expect(closedOf(open(40, true, budget.withReserve()))).toEqual([]);

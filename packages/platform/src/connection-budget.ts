@@ -148,7 +148,10 @@ export class ConnectionBudget {
     return shortage;
   }
 
-  /** Sets a few descriptors aside for the ports of probes and metrics. These use them when clients have taken all else. */
+  /**
+   * Sets a few descriptors aside for the ports of probes and metrics. These use their reserve first, because a connection
+   * in it is never closed for a client.
+   */
   withReserve(): ConnectionAdmission {
     const descriptorsMax = Math.min(reserveConnectionsMax, Math.ceil(this.#max * sparePart));
     const reserved = { descriptors: 0, purpose: this.#purpose };
@@ -156,7 +159,9 @@ export class ConnectionBudget {
     const reserve = new ConnectionBudget({ clock: this.#clock, descriptorsMax, reserved, ...log });
     this.#max -= descriptorsMax;
     return {
-      admit: (socket, isTls) => this.#tryToAdmit(socket, isTls) === undefined || reserve.admit(socket, isTls),
+      admit: (socket, isTls) =>
+        (reserve.#open === descriptorsMax && this.#tryToAdmit(socket, isTls) === undefined) ||
+        reserve.admit(socket, isTls),
       onSecure: (socket, raw) => this.onSecure(socket, raw),
     };
   }
