@@ -72,13 +72,12 @@ const faults: Readonly<Record<string, Fault>> = {
   "leader-partitioned": ({ network, leader, faultMs }) => partitioned(network, leader, faultMs),
   "no-quorum-5s": ({ network }) => partitioned(network, "all", 5000),
   "no-quorum-60s": ({ network }) => partitioned(network, "all", 60_000),
-  "two-killed-25s": async ({ network, leader, other }) => {
-    await during(
-      25_000,
+  "two-killed": ({ network, leader, other, faultMs }) =>
+    during(
+      faultMs,
       () => Promise.all([leader, other].map((member) => member.kill().then(() => network.refuse(member)))),
       () => Promise.all([leader, other].map((member) => network.accept(member).then(() => member.start()))),
-    );
-  },
+    ),
   "member-removed": ({ removeFollower }) => removeFollower(),
 };
 
