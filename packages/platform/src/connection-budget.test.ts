@@ -113,6 +113,25 @@ test("while the process has memory to spare, nobody is refused for a full budget
   expect([watch(1), closedOf(open(3, true))]).toEqual([0, [2]]);
 });
 
+test.each([
+  [720, 0, []],
+  [721, 0, [28, 29, 30, 31]],
+  [721, 3, [0, 1, 2, 31]],
+])(
+  "with %i of 900 bytes used, after %i older streams have ended, those beyond the budget give way",
+  async (bytes, ended, closed) => {
+    const { clock, used, open, watch } = budgetShortOf("memory");
+    used.bytes = 0;
+    const watchers = open(32, true);
+    for (const socket of watchers) countedConnection(socket).admitsStream();
+    for (const socket of watchers.slice(0, ended)) socket.destroy().emit("close");
+    await clock.advance(60_000);
+    used.bytes = bytes;
+    await clock.advance(1000);
+    expect([closedOf(watchers), watch(1)]).toEqual([closed, 0]);
+  },
+);
+
 test("memory to spare does not raise the limit of file descriptors", () => {
   const { used, watch } = budgetShortOf("file descriptors");
   used.bytes = 0;

@@ -29,6 +29,10 @@ const callsPart = 1 / 10;
  * connections hold: the log, the page cache, the reserves of the pool, and garbage.
  */
 const residentPart = 2 / 3;
+/** Above this part, the streams that were admitted beyond the budget give their memory back, so many at each check. */
+const shortResidentPart = 0.8;
+const returnedPerCheck = 500;
+const checkMs = 100;
 /** Enough for the probes and scrapers of one process. */
 const reserveConnectionsMax = 16;
 
@@ -84,20 +88,25 @@ export interface ConnectionBudgetOptions {
  * leave some room to calls. Calls get that room even if the budget has shrunk since the streams were admitted.
  *
  * The budget assumes the highest cost of a connection, and the real one is often half of that. So a client is refused for
- * lack of memory only if the process itself is short too.
+ * lack of memory only if the process itself is short too. The pool has not planned for the streams beyond the budget, so
+ * these are closed again if the process nears its limit.
  */
 export class ConnectionBudget {
   #max: number;
   readonly #purpose: string;
   readonly #memory: MemoryBudget;
   readonly #callsBytes: number;
-  readonly #hasSpareMemory: () => boolean;
+  /** Returns the part of its memory limit that the process uses. Infinity if that is unknown. */
+  readonly #usedPart: () => number;
   readonly #clock: Clock;
   readonly #log: ConnectionBudgetOptions["log"];
   /** Since when connections are idle, the oldest first. Those that have got a call leave when their turn comes. */
   readonly #idleSinceMs: Map<OpenConnection, number> = new Map();
   /** Those whose stream was refused. Their clients try again, so they never look idle. They are closed first. */
   readonly #refused: Set<OpenConnection> = new Set();
+  /** Those whose stream was admitted beyond the budget, the oldest first. */
+  readonly #beyondBudget: Set<OpenConnection> = new Set();
+  #isCheckDue = false;
   #open = 0;
   /** The connections with a stream, and their memory. */
   #streams = 0;
@@ -119,7 +128,7 @@ export class ConnectionBudget {
     this.#purpose = reserved?.purpose ?? "the WAL, the database and other members";
     this.#memory = pool?.connections ?? new MemoryBudget(Number.POSITIVE_INFINITY);
     this.#callsBytes = Math.floor((pool?.bytesMax ?? 0) * callsPart);
-    this.#hasSpareMemory = () => (usedBytes() ?? Number.POSITIVE_INFINITY) < memoryLimitBytes * residentPart;
+    this.#usedPart = () => (usedBytes() ?? Number.POSITIVE_INFINITY) / memoryLimitBytes;
     this.#clock = clock;
     this.#log = log;
     if (pool !== undefined) pool.closeIdleConnection = () => this.#closeOldest("memory", "stalled");
@@ -218,6 +227,7 @@ export class ConnectionBudget {
   #setStream(connection: OpenConnection, hasStream: boolean): void {
     const change = Number(hasStream) - Number(connection.hasStream);
     connection.hasStream = hasStream;
+    if (change < 0) this.#beyondBudget.delete(connection);
     this.#streams += change;
     this.#streamBytes += change * (connection.socketBytes + connection.heldBytes);
   }
@@ -245,8 +255,34 @@ export class ConnectionBudget {
 
   #streamShortage({ socketBytes, heldBytes }: OpenConnection): Shortage | undefined {
     if (this.#streams >= Math.ceil(this.#max * (1 - sparePart))) return "file descriptors";
-    const fits = this.#streamBytes + socketBytes + heldBytes + this.#callsBytes <= this.#memory.bytesMax;
-    return fits || this.#hasSpareMemory() ? undefined : "memory";
+    return this.#streamsFit(socketBytes + heldBytes) || this.#hasSpareMemory() ? undefined : "memory";
+  }
+
+  #streamsFit(moreBytes = 0): boolean {
+    return this.#streamBytes + moreBytes + this.#callsBytes <= this.#memory.bytesMax;
+  }
+
+  #hasSpareMemory(): boolean {
+    return this.#usedPart() < residentPart;
+  }
+
+  #checkLater(): void {
+    if (this.#isCheckDue || this.#beyondBudget.size === 0) return;
+    this.#isCheckDue = true;
+    this.#clock.startTimer(checkMs, () => {
+      this.#isCheckDue = false;
+      const usedPart = this.#usedPart();
+      if (usedPart > shortResidentPart && Number.isFinite(usedPart)) this.#closeBeyondBudget();
+      this.#checkLater();
+    });
+  }
+
+  /** The newest go first. They are not admitted again before the process has memory to spare. */
+  #closeBeyondBudget(): void {
+    for (const connection of [...this.#beyondBudget].slice(-returnedPerCheck).reverse()) {
+      if (this.#streamsFit()) return this.#beyondBudget.clear();
+      this.#close(connection, "its stream exceeds the budget for connections, and the server is near its memory limit");
+    }
   }
 
   #admitsStream(connection: OpenConnection): boolean {
@@ -260,6 +296,8 @@ export class ConnectionBudget {
     this.#refused.delete(connection);
     this.#idleSinceMs.delete(connection);
     this.#setStream(connection, true);
+    if (!this.#streamsFit()) this.#beyondBudget.add(connection);
+    this.#checkLater();
     return true;
   }
 
@@ -279,10 +317,13 @@ export class ConnectionBudget {
 
   #closeWithoutCall(connection: OpenConnection, shortage: Shortage): boolean {
     if (connection.hasCall()) return false;
-    const reason = `it has no call, and the server is short of ${shortage}`;
+    this.#close(connection, `it has no call, and the server is short of ${shortage}`);
+    return true;
+  }
+
+  #close(connection: OpenConnection, reason: string): void {
     this.#log?.onDisconnected(connection.peer(), reason);
     connection.release();
     connection.close(reason);
-    return true;
   }
 }
