@@ -25,8 +25,8 @@ const sparePart = 1 / 16;
 /** The memory that streams leave to calls, as a part of the pool. */
 const callsPart = 1 / 10;
 /**
- * Below this part of its limit, the process has memory to spare. The rest is for what grows under load whatever the
- * connections hold: the log, the page cache, the reserves of the pool, and garbage.
+ * Below this part of its limit, the process has memory to spare. The log, the page cache, the reserves of the pool
+ * and garbage need the rest, because they grow under load even with few connections.
  */
 const residentPart = 2 / 3;
 /** Above this part, the streams that were admitted beyond the budget give their memory back, so many at each check. */

@@ -193,7 +193,7 @@ class FileLoader {
   }
 }
 
-/** Finds the restrictions at all levels of a file, whatever their names and places. */
+/** Finds the restrictions at all levels of a file, also those with a wrong name or in a wrong place. */
 function restrictionsIn(map: YamlMap, path: string, outer: readonly string[] = []): RequestedRestriction[] {
   return [...map].flatMap(([key, value]) => {
     const keys = [...outer, key];
