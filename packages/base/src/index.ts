@@ -50,6 +50,7 @@ export * from "./backoff.ts";
 export * from "./scheduler.ts";
 export * from "./coalescing.ts";
 export * from "./steps.ts";
+export * from "./task-group.ts";
 export * from "./turn-budget.ts";
 export * from "./typed-text.ts";
 export * from "./utf8-symbols.ts";

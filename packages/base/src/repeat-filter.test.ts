@@ -14,3 +14,13 @@ test("the repeat filter passes the same line once a minute, and at most 256 diff
   nowMs = 120_000;
   expect(filter.passes("a")).toBe(true);
 });
+
+test("the repeat filter passes a line again after the interval that it was given", () => {
+  let nowMs = 0;
+  const filter = new RepeatFilter(() => nowMs, 5000);
+  const passes = [0, 4999, 5000].map((ms) => {
+    nowMs = ms;
+    return filter.passes("a");
+  });
+  expect(passes).toEqual([true, false, true]);
+});

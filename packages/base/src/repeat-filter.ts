@@ -1,24 +1,24 @@
-/** The same line passes once in this time. */
-const repeatMs = 60_000;
-/** Limit for different lines in this time, because unknown clients could cause any number of them. */
+/** Limit for different lines in one interval, because unknown clients could cause any number of them. */
 const linesMax = 256;
 
-/** Limits log lines that another program can cause many times a second. Each line passes once a minute. */
+/** Limits log lines that another program can cause many times a second. Each line passes once in an interval. */
 export class RepeatFilter {
   readonly #nowMs: () => number;
+  readonly #intervalMs: number;
   /** When each line has passed last, the oldest first. */
   readonly #passedMs: Map<string, number> = new Map();
 
   /** @param nowMs a clock that never goes back. */
-  constructor(nowMs: () => number) {
+  constructor(nowMs: () => number, intervalMs = 60_000) {
     this.#nowMs = nowMs;
+    this.#intervalMs = intervalMs;
   }
 
   /** Returns whether a line may be logged now. `key` identifies the line. */
   passes(key: string): boolean {
     const nowMs = this.#nowMs();
     for (const [old, passedMs] of this.#passedMs) {
-      if (nowMs - passedMs < repeatMs) break;
+      if (nowMs - passedMs < this.#intervalMs) break;
       this.#passedMs.delete(old);
     }
     if (this.#passedMs.has(key) || this.#passedMs.size >= linesMax) return false;
