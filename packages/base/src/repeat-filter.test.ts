@@ -24,3 +24,13 @@ test("the repeat filter passes a line again after the interval that it was given
   });
   expect(passes).toEqual([true, false, true]);
 });
+
+test("a repeat filter tells whether a line has passed without counting it, and forgets all lines when cleared", () => {
+  let nowMs = 0;
+  const filter = new RepeatFilter(() => nowMs, 10);
+  expect([filter.hasPassed("a"), filter.passes("a"), filter.hasPassed("a")]).toEqual([false, true, true]);
+  nowMs = 10;
+  expect([filter.hasPassed("a"), filter.passes("a"), filter.passes("a")]).toEqual([false, true, false]);
+  filter.clear();
+  expect(filter.passes("a")).toBe(true);
+});

@@ -25,4 +25,15 @@ export class RepeatFilter {
     this.#passedMs.set(key, nowMs);
     return true;
   }
+
+  /** Tells whether the line has passed within the interval. This saves the work for a line that `passes` would refuse. */
+  hasPassed(key: string): boolean {
+    const passedMs = this.#passedMs.get(key);
+    return passedMs !== undefined && this.#nowMs() - passedMs < this.#intervalMs;
+  }
+
+  /** Lets each line pass again at once. */
+  clear(): void {
+    this.#passedMs.clear();
+  }
 }

@@ -1,5 +1,5 @@
 /** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
-import { hexId, invariant, type MemberId, toClusterId, whyUnanswered } from "@quorate/base";
+import { hexId, invariant, type MemberId, RepeatFilter, toClusterId, whyUnanswered } from "@quorate/base";
 import type { Handshake } from "../peer-rpc/handshake.ts";
 import { clusterOf } from "../peer-rpc/init-plan.ts";
 import type { JoinerInfo, JoinDecision } from "../peer-rpc/rejoin-messages.ts";
@@ -233,7 +233,8 @@ export async function findJoinPlan(
   if (listens === "later" && options.rejoin !== true && options.initialClusterState === "new")
     await checkDescription(options, ports.directory);
   if (listens === "at-once") await machine.listen();
-  for (let warnedMs = 0; ; await machine.pause(pauseMs)) {
+  const repeats = new RepeatFilter(() => clock.nowMs(), warnMs);
+  for (; ; await machine.pause(pauseMs)) {
     const facts = await (peers === undefined ? collectFacts(options, ports) : machine.facts(peers));
     if (machine.directory.hasChanged()) throw new DirectoryChanged();
     const result = await act(options, ports, facts, machine);
@@ -241,14 +242,12 @@ export async function findJoinPlan(
     if (result.kind === "join") await writeWitnessFile(options, disk, emptyWitnessFile);
     if (result.kind !== "wait") return result;
     const { reason, obstacle } = result;
-    const isRepeated = reason === machine.reason && clock.nowMs() - warnedMs < warnMs;
+    if (reason !== machine.reason) repeats.clear();
     machine.reason = reason;
     machine.awaitsBootstrap = obstacle?.kind === "silent-members" || obstacle?.kind === "no-cluster-yet";
     if (listens === "later") await machine.listen();
     if (obstacle?.kind === "silent-members") ports.onMissingMembers?.(obstacle);
-    if (isRepeated) continue;
-    warnedMs = clock.nowMs();
-    logger.log("warn", message, { reason, directory: machine.directory.text });
+    if (repeats.passes(reason)) logger.log("warn", message, { reason, directory: machine.directory.text });
   }
 }
 

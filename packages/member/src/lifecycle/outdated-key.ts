@@ -1,12 +1,12 @@
 /** Keeps a machine from serving while its copy of the cluster key accepts credentials that the cluster refuses. */
-import { type MemberId, sleepOn } from "@quorate/base";
+import { type MemberId, RepeatFilter, sleepOn } from "@quorate/base";
 import { type At, ofKind } from "../peer-rpc/reports.ts";
 import type { Storage } from "../data-dir/storage.ts";
 import type { KeyTrust, MemberOptions, MemberPorts } from "../options.ts";
 import { type StartPorts, startPortsOf } from "./start-ports.ts";
 
 const pauseMs = 1000;
-const roundsPerWarning = 10;
+const warnMs = 10_000;
 
 export interface OutdatedKey {
   readonly kind: "newer-key";
@@ -81,8 +81,9 @@ export class KeyWait {
   /** Resolves when the member may serve clients, or has stopped. */
   async whenCurrent(hasStopped: () => boolean): Promise<void> {
     const { clock, logger } = this.#ports;
-    for (let round = 0; this.reason !== undefined; round++) {
-      if (round % roundsPerWarning === 0)
+    const repeats = new RepeatFilter(() => clock.nowMs(), warnMs);
+    while (this.reason !== undefined) {
+      if (repeats.passes("outdated"))
         logger.log("warn", "this member waits for a newer cluster key", { reason: this.reason });
       await sleepOn(clock, pauseMs);
       if (hasStopped()) return;

@@ -1,5 +1,5 @@
 import { ctlAdvice, shellWord } from "@quorate/api";
-import { hexId, type LogLevel, noMember } from "@quorate/base";
+import { hexId, type LogLevel, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberIdFor } from "../../records/ids.ts";
@@ -10,7 +10,6 @@ import { viewOf } from "../membership/2-decision/reconfiguration.ts";
 export const defaultPeerUrl = "http://localhost:2380";
 /** Without a leader, the stored members are compared after this number of election timeouts. */
 const patienceElections = 3;
-const repeatMs = 60_000;
 
 type Listed = readonly [name: string, urls: readonly string[]];
 
@@ -23,21 +22,22 @@ const listText = (listed: readonly Listed[]): string =>
  */
 export class FlagComparison {
   readonly #context: MemberContext;
-  #nextMs: number;
+  readonly #compareFromMs: number;
+  readonly #repeats: RepeatFilter;
   #isDone = false;
 
   constructor(context: MemberContext) {
     this.#context = context;
-    this.#nextMs = context.clock.nowMs() + patienceElections * context.options.electionMs;
+    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    this.#compareFromMs = context.clock.nowMs() + patienceElections * context.options.electionMs;
   }
 
   onTick(isPublished: boolean): void {
     const { clock, localId, membership } = this.#context;
-    if (this.#isDone || (!isPublished && clock.nowMs() < this.#nextMs)) return;
+    if (this.#isDone || (!isPublished && clock.nowMs() < this.#compareFromMs)) return;
     const self = membership.get(localId);
-    if (self === undefined) return;
+    if (self === undefined || !(isPublished || this.#repeats.passes("flags"))) return;
     this.#isDone = isPublished;
-    this.#nextMs = clock.nowMs() + repeatMs;
     this.#compareMembers(self);
     this.#compareAddresses(self).catch((error: unknown) => this.#context.fail(error));
   }

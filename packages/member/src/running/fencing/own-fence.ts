@@ -14,7 +14,7 @@
  * and accepts the loss of writes.
  */
 import { copyFence, type Fence, lostFence } from "@quorate/api";
-import { hexId, invariant, type MemberId, noMember, type Random, type Term } from "@quorate/base";
+import { hexId, invariant, type MemberId, noMember, type Random, RepeatFilter, type Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type { CoreContext } from "../core-context.ts";
 import {
@@ -76,7 +76,8 @@ export class OwnFence {
   /** Whether this member has had a leader since its start. After that, reports do not raise the floor. */
   #hadLeader = false;
   #requestedMs = Number.NEGATIVE_INFINITY;
-  #warnAtMs: number;
+  readonly #warnFromMs: number;
+  readonly #repeats: RepeatFilter;
   #floorWarnAtMs: number = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -93,7 +94,8 @@ export class OwnFence {
     const { copy, floor, loss } = context.storage.identity.record;
     this.#floor = new VoteFloor(floor);
     this.#startedMs = context.clock.nowMs();
-    this.#warnAtMs = this.#startedMs + context.options.electionMs;
+    this.#warnFromMs = this.#startedMs + context.options.electionMs;
+    this.#repeats = new RepeatFilter(() => context.clock.nowMs(), warnMs);
     if (loss?.isFenced === true) this.onLost();
     else if (copy !== undefined) this.#beginWait(copy);
   }
@@ -221,8 +223,7 @@ export class OwnFence {
       if (!isListening) this.#succeed(floor, "the other voters have reported their logs");
       return;
     }
-    if (clock.nowMs() < this.#warnAtMs) return;
-    this.#warnAtMs = clock.nowMs() + warnMs;
+    if (clock.nowMs() < this.#warnFromMs || !this.#repeats.passes("fenced")) return;
     logger.log("warn", "this member is fenced, and waits for other members", {
       reason: this.current?.reason,
       awaited: labelsOf(this.#context, awaited),

@@ -9,7 +9,7 @@
  *
  * A member passes the handshakes of another branch on to its own members, because they may not reach that branch.
  */
-import { invariant, noMember } from "@quorate/base";
+import { invariant, noMember, RepeatFilter } from "@quorate/base";
 import { byNewestLog, type Handshake } from "../../peer-rpc/handshake.ts";
 import { type DivergedMember, divergedMemberSchema } from "../../peer-rpc/reports.ts";
 import type { DivergentWrites } from "../../peer-rpc/branch.ts";
@@ -78,13 +78,14 @@ export class BranchWatch {
   /** For each URL, when it is asked next. Infinity while it is being asked. */
   readonly #dueMs: Map<string, number> = new Map();
   readonly #asked: Set<string> = new Set();
+  readonly #repeats: RepeatFilter;
   #isAbstaining = false;
-  #warnedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(context: CoreContext, own: OwnHandshake, listener: BranchListener) {
     this.#context = context;
     this.#own = own;
     this.#listener = listener;
+    this.#repeats = new RepeatFilter(() => context.clock.nowMs(), warnMs);
     const stored = (context.storage.identity.record.opposites ?? []).flatMap(
       (json) => fromJson(divergedMemberSchema, json) ?? [],
     );
@@ -207,10 +208,9 @@ export class BranchWatch {
     const urls = new Set([...this.diverged.flatMap(({ handshake }) => handshake.peerUrls), ...this.#branchPeerUrls()]);
     const due = [...urls].filter((url) => clock.nowMs() >= (this.#dueMs.get(url) ?? 0));
     for (const url of due) this.#ask(url).catch((error: unknown) => this.#context.fail(error));
-    if (clock.nowMs() - this.#warnedMs < warnMs || ![...urls].every((url) => this.#asked.has(url))) return;
+    if (this.#repeats.hasPassed("choice") || ![...urls].every((url) => this.#asked.has(url))) return;
     const advice = this.choice;
-    if (advice === undefined) return;
-    this.#warnedMs = clock.nowMs();
+    if (advice === undefined || !this.#repeats.passes("choice")) return;
     logger.log("error", "split brain: a choice between two branches of the cluster waits", { advice });
   }
 

@@ -1,4 +1,4 @@
-import { hexId, invariant, type MemberId, noMember } from "@quorate/base";
+import { hexId, invariant, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import { adviseSelf } from "../../data-dir/own-machine.ts";
 import type { CoreContext } from "../core-context.ts";
 import { lostDataText, movedText, noQuorumText, replacedText } from "../fencing/advice.ts";
@@ -29,7 +29,7 @@ export class ConflictHandler {
   readonly #own: OwnHandshake;
   readonly #lostDisk: LostDisk;
   readonly #listener: ConflictListener;
-  readonly #warned: Map<string, number> = new Map();
+  readonly #repeats: RepeatFilter;
   /** Set while this member tells its branch peers of a conflicting peer, before it exits. */
   #isLeaving = false;
 
@@ -43,6 +43,7 @@ export class ConflictHandler {
     this.#own = parts.own;
     this.#lostDisk = parts.lostDisk;
     this.#listener = listener;
+    this.#repeats = new RepeatFilter(() => context.clock.nowMs(), repeatMs);
   }
 
   onTick(): void {
@@ -161,11 +162,7 @@ export class ConflictHandler {
   }
 
   #warn(key: string, message: string, id: MemberId, advice: () => string): void {
-    const { clock, logger } = this.#context;
-    const nowMs = clock.nowMs();
-    for (const [other, atMs] of this.#warned) if (nowMs - atMs >= repeatMs) this.#warned.delete(other);
-    if (this.#warned.has(key)) return;
-    this.#warned.set(key, nowMs);
-    logger.log("warn", message, { "member-id": hexId(id), advice: advice() });
+    if (this.#repeats.passes(key))
+      this.#context.logger.log("warn", message, { "member-id": hexId(id), advice: advice() });
   }
 }
