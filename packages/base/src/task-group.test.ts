@@ -32,6 +32,18 @@ test("a task group resolves `until` at the first poll at which its condition hol
   expect(doneMs).toBe(30);
 });
 
+test("a task group repeats work with a pause after each run, also after a failed one", async () => {
+  const { clock, failures, tasks } = newGroup();
+  const starts = [];
+  tasks.repeat(10, async () => {
+    starts.push(clock.nowMs());
+    await tasks.sleep(15);
+    if (starts.length === 1) throw new Error("first");
+  });
+  await clock.advance(65);
+  expect([starts, failures.length]).toEqual([[10, 35, 60], 1]);
+});
+
 test("a job has one run at a time for each key, and pauses as long as its last run has asked for", async () => {
   const { clock, tasks } = newGroup();
   const job = tasks.job();
@@ -47,6 +59,22 @@ test("a job has one run at a time for each key, and pauses as long as its last r
   });
   await clock.advance(75);
   expect(starts).toEqual({ a: [10, 30, 50, 70], b: [10, 50] });
+});
+
+test("waking a job ends its pauses, but starts no second run next to a running one", async () => {
+  const { clock, tasks } = newGroup();
+  const job = tasks.job();
+  const due = () => ["pausing", "running"].filter((key) => job.isDue(key));
+  job.run(async () => 100, "pausing");
+  job.run(() => tasks.sleep(20).then(() => 100), "running");
+  await clock.advance(10);
+  expect(due()).toEqual([]);
+  job.wake();
+  expect(due()).toEqual(["pausing"]);
+  await clock.advance(20);
+  expect(due()).toEqual(["pausing"]);
+  tasks.stop();
+  expect(due()).toEqual([]);
 });
 
 test("a task group reports the failure of a task and of a job, and does not run that job again", async () => {

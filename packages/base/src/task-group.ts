@@ -7,6 +7,14 @@ export type JobRun = () => Promise<number | void>;
 export interface Job<Key = void> {
   /** Starts a run, unless the last one for this key is still running or pausing. */
   run(work: JobRun, key: Key): void;
+  /** Tells whether `run` would start a run now. */
+  isDue(key: Key): boolean;
+  /** Ends the pauses of all keys. A run that has not ended yet still gets its pause. */
+  wake(): void;
+}
+
+function rethrow(error: unknown): never {
+  throw error;
 }
 
 /**
@@ -21,8 +29,8 @@ export class TaskGroup {
   readonly #timers: Set<Timer> = new Set();
   #isStopped = false;
 
-  /** @param onFailure gets each error with which a task or a job rejects. */
-  constructor(clock: Clock, onFailure: (error: unknown) => void) {
+  /** @param onFailure gets each error with which a task or a job rejects. By default, that is an unhandled rejection. */
+  constructor(clock: Clock, onFailure: (error: unknown) => void = rethrow) {
     this.#clock = clock;
     this.#onFailure = onFailure;
   }
@@ -66,6 +74,11 @@ export class TaskGroup {
     });
   }
 
+  /** Like `every`, but the pause starts when the last run has ended. A failure is reported, and the next run follows. */
+  repeat(intervalMs: number, work: () => Promise<unknown>): void {
+    this.after(intervalMs, () => this.spawn(work().finally(() => this.repeat(intervalMs, work))));
+  }
+
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => void this.after(ms, resolve));
   }
@@ -77,17 +90,25 @@ export class TaskGroup {
 
   /** Returns a new job. After a run has failed, the job starts no further run for that key. */
   job<Key = void>(): Job<Key> {
-    const dueMs = new Map<Key, number>();
+    const running = new Set<Key>();
+    const pausedUntilMs = new Map<Key, number>();
+    const isDue = (key: Key): boolean =>
+      !this.#isStopped && !running.has(key) && this.#clock.nowMs() >= (pausedUntilMs.get(key) ?? 0);
     const runOnce = async (work: JobRun, key: Key): Promise<void> => {
-      dueMs.set(key, Number.POSITIVE_INFINITY);
+      running.add(key);
       const pauseMs = (await work()) ?? 0;
-      if (pauseMs > 0) dueMs.set(key, this.#clock.nowMs() + pauseMs);
-      else dueMs.delete(key);
+      running.delete(key);
+      const nowMs = this.#clock.nowMs();
+      // Some keys never run again, for example the ID of a removed member.
+      for (const [other, untilMs] of pausedUntilMs) if (untilMs <= nowMs) pausedUntilMs.delete(other);
+      if (pauseMs > 0) pausedUntilMs.set(key, nowMs + pauseMs);
     };
     return {
       run: (work, key) => {
-        if (!this.#isStopped && this.#clock.nowMs() >= (dueMs.get(key) ?? 0)) this.spawn(runOnce(work, key));
+        if (isDue(key)) this.spawn(runOnce(work, key));
       },
+      isDue,
+      wake: () => pausedUntilMs.clear(),
     };
   }
 }
