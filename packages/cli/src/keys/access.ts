@@ -29,7 +29,7 @@ export async function exportAccess(c: Context): Promise<number> {
   expectArguments(c.args);
   const write = writeOutOf(c, "json", "yaml") === "yaml" ? accessYaml : accessJson;
   const rules = await readAccess((await c.client()).auth);
-  await printAll(c.io, [write(rules)]);
+  await printAll(c.io, [await write(rules)]);
   c.io.err(`Exported ${usersAndRoles(rules.users.size, rules.roles.size)}, without passwords.\n`);
   return Exit.success;
 }

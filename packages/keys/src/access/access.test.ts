@@ -1,7 +1,9 @@
 /** tests/e2e/auth-file.test.ts runs the commands. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { parse as parseYaml } from "yaml";
 import { withMember } from "../../../client/src/testing/test-members.ts";
+import { jsonText } from "../quoting.ts";
 import { accessChangeLine, applyAccessChange } from "./changes.ts";
 import { checkNoLockout, planAccess } from "./plan.ts";
 import { readAccessFile } from "./read-file.ts";
@@ -26,9 +28,55 @@ users:
   "x:\\n\\u202e": ["007", app, root]
 `;
   const rules = await parse(yaml);
-  expect(accessYaml(rules)).toBe(yaml);
+  expect(await accessYaml(rules)).toBe(yaml);
   expect(Object.keys(JSON.parse(accessJson(rules)).users)).toEqual(["__proto__", "x:\n\u202e"]);
-  expect(accessYaml(await parse(accessJson(rules), true, "-"))).toBe(yaml);
+  expect(await accessYaml(await parse(accessJson(rules), true, "-"))).toBe(yaml);
+});
+
+const oddNames = [
+  ...[
+    "a: b",
+    "a:",
+    "a #b",
+    "a,b",
+    "[a]",
+    "{a}",
+    "'a'",
+    '"a"',
+    "a\\",
+    " a ",
+    "- a",
+    "? a",
+    "*a",
+    "&a",
+    "!a",
+    "---",
+    "<<",
+  ],
+  ...["no", "No", "y", "off", "true", "null", "~", "007", "0o7", "1e3", "1:30", ".inf", "2001-01-01", "="],
+  ...["a\nb", "a\n", "a\r\n", "\t", "\0", "\x1b[2J", "\x85", "\u2028", "\ufeff", "größe", "鍵", "🔑"],
+  // YAML needs another syntax for a name that is written with more than 1,024 characters.
+  ...["a".repeat(1025), "\u202e".repeat(200), "long text ".repeat(20)],
+];
+
+test.each(oddNames.map((name) => [jsonText(name).slice(0, 20), name]))(
+  "the name %s comes back from an export in YAML, also with parsers that know types",
+  async (_, name) => {
+    const file = { roles: { [name]: [{ permission: "read", key: name }] }, users: { [name]: [name] } };
+    const rules = await parse(JSON.stringify(file), true, "a.json");
+    const yaml = await accessYaml(rules);
+    expect(await parse(yaml)).toEqual(rules);
+    for (const version of ["1.1", "1.2"]) {
+      const { roles, users } = Object.fromEntries(parseYaml(yaml, { version, mapAsMap: true }));
+      expect([...roles]).toEqual([[name, [new Map(Object.entries(file.roles[name][0]))]]]);
+      expect([...users]).toEqual([[name, [name]]]);
+    }
+    expect(yaml.replaceAll("\n", "")).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}]/u);
+  },
+);
+
+test("an export in YAML keeps both sections if there are no users and roles", async () => {
+  expect(await accessYaml({ roles: new Map(), users: new Map() })).toBe("roles: {}\nusers: {}\n");
 });
 
 test.each([

@@ -1,22 +1,27 @@
 /** Writes users and roles as sorted JSON or YAML. Each permission and each user has one line, for useful diffs. */
 import { isUtf8 } from "node:buffer";
 import type { Permission } from "@quorate/api";
+import type { ScalarTag } from "yaml";
 import { jsonText, toBuffer } from "../quoting.ts";
 import { byRange, permissionNames, rangeFields } from "./permissions.ts";
 import type { AccessRules } from "./rules.ts";
 
-/** @param word writes a text. */
-function permissionLines(permissions: readonly Permission[], word: (text: string) => string): string[] {
-  const keyValue = (key: Buffer): string =>
-    isUtf8(key) ? word(key.toString()) : `{${word("base64")}: "${key.toString("base64")}"}`;
-  return [...byRange(permissions).values()].map((one) => {
-    const range = rangeFields(one).map(([name, key]) => `${word(name)}: ${keyValue(toBuffer(key))}`);
-    return `{${word("permission")}: ${word(permissionNames[one.permType] ?? `${one.permType}`)}, ${range.join(", ")}}`;
-  });
+type FileValue = string | { readonly base64: string };
+
+const keyValue = (key: Buffer): FileValue => (isUtf8(key) ? key.toString() : { base64: key.toString("base64") });
+
+function permissionObjects(permissions: readonly Permission[]): Record<string, FileValue>[] {
+  return [...byRange(permissions).values()].map((one) => ({
+    permission: permissionNames[one.permType] ?? `${one.permType}`,
+    ...Object.fromEntries(rangeFields(one).map(([name, key]) => [name, keyValue(toBuffer(key))])),
+  }));
 }
 
-const userLines = ({ users }: AccessRules, word: (text: string) => string): string[] =>
-  [...users].map(([name, roles]) => `${word(name)}: [${roles.map(word).join(", ")}]`);
+function jsonLine(value: FileValue | Record<string, FileValue>): string {
+  if (typeof value === "string") return jsonText(value);
+  const fields = Object.entries(value).map(([name, field]) => `${jsonText(name)}: ${jsonLine(field)}`);
+  return `{${fields.join(", ")}}`;
+}
 
 function jsonBlock(brackets: "{}" | "[]", items: readonly string[]): string {
   return items.length === 0 ? brackets : `${brackets[0]}\n${items.join(",\n").replace(/^/gm, "  ")}\n${brackets[1]}`;
@@ -24,23 +29,32 @@ function jsonBlock(brackets: "{}" | "[]", items: readonly string[]): string {
 
 export function accessJson(rules: AccessRules): string {
   const roles = [...rules.roles].map(
-    ([name, permissions]) => `${jsonText(name)}: ${jsonBlock("[]", permissionLines(permissions, jsonText))}`,
+    ([name, permissions]) => `${jsonText(name)}: ${jsonBlock("[]", permissionObjects(permissions).map(jsonLine))}`,
   );
-  const sections = [`"roles": ${jsonBlock("{}", roles)}`, `"users": ${jsonBlock("{}", userLines(rules, jsonText))}`];
-  return `${jsonBlock("{}", sections)}\n`;
+  const users = [...rules.users].map(([name, names]) => `${jsonText(name)}: [${names.map(jsonLine).join(", ")}]`);
+  return `${jsonBlock("{}", [`"roles": ${jsonBlock("{}", roles)}`, `"users": ${jsonBlock("{}", users)}`])}\n`;
 }
 
-/** Quotes each text that some parser of YAML could take for another type. */
-const yamlWord = (text: string): string =>
-  /^(?!(null|true|false|yes|no|on|off|y|n)$)[a-z/][\w./-]*$/i.test(text) ? text : jsonText(text);
+/** Quotes all but simple words. The library's own quotes would let characters through that control a terminal. */
+const quotedText: ScalarTag = {
+  tag: "tag:yaml.org,2002:str",
+  default: true,
+  identify: (value) => typeof value === "string" && !/^[a-z/][\w./-]*$/i.test(value),
+  resolve: (text) => text,
+  stringify: ({ value }) => jsonText(value),
+};
 
-const yamlBlock = (empty: "{}" | "[]", items: readonly string[]): string =>
-  items.length === 0 ? ` ${empty}` : `\n${items.join("\n").replace(/^/gm, "  ")}`;
-
-export function accessYaml(rules: AccessRules): string {
-  const roles = [...rules.roles].map(([name, permissions]) => {
-    const items = permissionLines(permissions, yamlWord).map((line) => `- ${line}`);
-    return `${yamlWord(name)}:${yamlBlock("[]", items)}`;
+export async function accessYaml(rules: AccessRules): Promise<string> {
+  const { Document } = await import("../file/key-file-libraries.ts");
+  const document = new Document(undefined, {
+    // Other parsers take words such as `no` for booleans.
+    compat: "yaml-1.1",
+    customTags: (tags) => [quotedText, ...tags],
   });
-  return `roles:${yamlBlock("{}", roles)}\nusers:${yamlBlock("{}", userLines(rules, yamlWord))}\n`;
+  const line = (value: object): unknown => document.createNode(value, { flow: true });
+  document.contents = document.createNode({
+    roles: new Map([...rules.roles].map(([name, permissions]) => [name, permissionObjects(permissions).map(line)])),
+    users: new Map([...rules.users].map(([name, roles]) => [name, line(roles)])),
+  });
+  return document.toString({ flowCollectionPadding: false, lineWidth: 0 });
 }

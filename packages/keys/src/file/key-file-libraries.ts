@@ -1,3 +1,3 @@
-/** The libraries that parse a file of keys. They are a bundle of their own, so that other commands start faster. */
+/** The libraries that parse or write a file of keys. They are a bundle of their own, so that other commands start faster. */
 export { printParseErrorCode, visit as visitJson } from "jsonc-parser";
-export { Composer, CST, isAlias, isMap, isScalar, isSeq, LineCounter, Parser } from "yaml";
+export { Composer, CST, Document, isAlias, isMap, isScalar, isSeq, LineCounter, Parser } from "yaml";
