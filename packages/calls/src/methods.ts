@@ -33,6 +33,8 @@ export interface MethodRule {
   readonly http: readonly string[];
   /** A `read` may go to a second member if its outcome is unknown, and a `write` may not. */
   readonly repeat: "read" | "write";
+  /** `data`: keys, leases or users. `cluster`: members, alarms, settings or files. Undefined if the method only reads. */
+  readonly changes?: "data" | "cluster";
   /** Whether a learner serves the method, or only its serializable requests. By default, it refuses. */
   readonly learner?: true | "serializable";
   /** Served at once and without a leader, even if the client requires one. Then it needs no user, because nobody can log in. */
@@ -51,7 +53,8 @@ export type Method<Path extends MethodPath = MethodPath> = MethodCodecs<Path> & 
 export const shortBytesMax: number = 64 * 1024;
 
 const read = (access: Access, ...http: string[]): MethodRule => ({ access, http, repeat: "read" });
-const write = (access: Access, ...http: string[]): MethodRule => ({ access, http, repeat: "write" });
+const write = (access: Access, ...http: string[]): MethodRule => ({ access, http, repeat: "write", changes: "data" });
+const manage = (access: Access, ...http: string[]): MethodRule => ({ ...write(access, ...http), changes: "cluster" });
 const withUrls = { ifLong: { code: "memberBadUrls", explanation: "The request has too many URLs." } } as const;
 const operation = {
   learner: true,
@@ -71,11 +74,11 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [LeaseMethods.leaseKeepAlive]: read("handler", "lease/keepalive"),
   [LeaseMethods.leaseTimeToLive]: read("user", "lease/timetolive", "kv/lease/timetolive"),
   [LeaseMethods.leaseLeases]: read("user", "lease/leases", "kv/lease/leases"),
-  [ClusterMethods.memberAdd]: { ...write("admin", "cluster/member/add"), ...withUrls },
-  [ClusterMethods.memberRemove]: write("admin", "cluster/member/remove"),
-  [ClusterMethods.memberUpdate]: { ...write("admin", "cluster/member/update"), ...withUrls },
+  [ClusterMethods.memberAdd]: { ...manage("admin", "cluster/member/add"), ...withUrls },
+  [ClusterMethods.memberRemove]: manage("admin", "cluster/member/remove"),
+  [ClusterMethods.memberUpdate]: { ...manage("admin", "cluster/member/update"), ...withUrls },
   [ClusterMethods.memberList]: read("user", "cluster/member/list"),
-  [ClusterMethods.memberPromote]: write("admin", "cluster/member/promote"),
+  [ClusterMethods.memberPromote]: manage("admin", "cluster/member/promote"),
   [AuthMethods.authEnable]: write("admin", "auth/enable"),
   [AuthMethods.authDisable]: write("admin", "auth/disable"),
   [AuthMethods.authStatus]: read("keys", "auth/status"),
@@ -94,14 +97,14 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [AuthMethods.roleDelete]: write("admin", "auth/role/delete"),
   [AuthMethods.roleGrantPermission]: write("admin", "auth/role/grant"),
   [AuthMethods.roleRevokePermission]: write("admin", "auth/role/revoke"),
-  [MaintenanceMethods.alarm]: write("user", "maintenance/alarm"),
+  [MaintenanceMethods.alarm]: manage("user", "maintenance/alarm"),
   [MaintenanceMethods.status]: { ...read("user", "maintenance/status"), learner: true },
-  [MaintenanceMethods.defragment]: { ...write("admin", "maintenance/defragment"), learner: true, isLocal: true },
+  [MaintenanceMethods.defragment]: { ...manage("admin", "maintenance/defragment"), learner: true, isLocal: true },
   [MaintenanceMethods.hash]: { ...read("admin", "maintenance/hash"), learner: true, isLocal: true },
   [MaintenanceMethods.hashKV]: { ...read("admin", "maintenance/hashkv"), learner: true, isLocal: true },
   [MaintenanceMethods.snapshot]: { ...read("admin", "maintenance/snapshot"), learner: true, isLocal: true },
-  [MaintenanceMethods.moveLeader]: write("admin", "maintenance/transfer-leadership"),
-  [MaintenanceMethods.downgrade]: write("admin", "maintenance/downgrade"),
+  [MaintenanceMethods.moveLeader]: manage("admin", "maintenance/transfer-leadership"),
+  [MaintenanceMethods.downgrade]: manage("admin", "maintenance/downgrade"),
   [HealthMethods.check]: read("anybody"),
   [HealthMethods.list]: read("anybody"),
   [HealthMethods.watch]: read("anybody"),
@@ -109,19 +112,19 @@ const rules: Readonly<Record<MethodPath, MethodRule>> = {
   [LockMethods.unlock]: write("handler", "lock/unlock"),
   [ElectionMethods.campaign]: { ...write("handler", "election/campaign"), waits: true },
   [ElectionMethods.proclaim]: write("handler", "election/proclaim"),
-  [ElectionMethods.leader]: write("handler", "election/leader"),
+  [ElectionMethods.leader]: read("handler", "election/leader"),
   [ElectionMethods.observe]: read("handler", "election/observe"),
   [ElectionMethods.resign]: write("handler", "election/resign"),
   [MembershipMethods.status]: { ...read("user", "membership/status"), learner: true, isLeaderless: true },
   [MembershipMethods.plan]: { ...read("user", "membership/plan"), ...operation },
   // Its ID makes it safe to repeat.
-  [MembershipMethods.apply]: { ...read("admin", "membership/apply"), ...operation },
+  [MembershipMethods.apply]: { ...manage("admin", "membership/apply"), repeat: "read", ...operation },
   [MembershipMethods.watch]: { ...read("user", "membership/watch"), ...operation },
-  [MembershipMethods.cancel]: { ...write("admin", "membership/cancel"), ...operation },
+  [MembershipMethods.cancel]: { ...manage("admin", "membership/cancel"), ...operation },
   [MembershipMethods.history]: { ...read("user", "membership/history"), learner: true },
   [MembershipMethods.checkPeer]: { ...read("admin", "membership/checkpeer"), ...operation },
   [MembershipMethods.getSettings]: { ...read("user", "membership/settings/get"), learner: true },
-  [MembershipMethods.setSettings]: { ...write("admin", "membership/settings/set"), learner: true },
+  [MembershipMethods.setSettings]: { ...manage("admin", "membership/settings/set"), learner: true },
   [TrustMethods.clients]: { ...read("anybody"), learner: true, isLeaderless: true },
   [TrafficMethods.sample]: { ...read("admin", "traffic/sample"), learner: true, isLocal: true, waits: true },
   [AuthorsMethods.find]: {

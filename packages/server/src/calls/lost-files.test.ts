@@ -1,6 +1,6 @@
 import * as api from "@quorate/api";
 import { utf8Encode } from "@quorate/base";
-import { methodOf } from "@quorate/calls";
+import { methodOf, methods } from "@quorate/calls";
 import { Metadata } from "@quorate/grpc";
 import { MemoryCluster } from "@quorate/member/testing";
 import { expect, test } from "vitest";
@@ -53,6 +53,20 @@ test.each([
   const { disk, refusal } = await start();
   disk.missing = ["/data"];
   expect(await refusal(path, message)).toBe(expected);
+});
+
+test("a member without its files refuses no other methods than those that change keys, leases or users", async () => {
+  const { disk, refusal } = await start();
+  disk.missing = ["/data"];
+  const txn = api.encodeTxnRequest({ success: [{ requestPut: { key } }] });
+  const refused = [];
+  for (const path of methods.keys()) if (await refusal(path, txn)) refused.push(path.split("/")[2]);
+  expect(refused).toEqual([
+    ...["Put", "DeleteRange", "Txn", "Compact", "LeaseGrant", "LeaseRevoke", "AuthEnable", "AuthDisable"],
+    ...["UserAdd", "UserDelete", "UserChangePassword", "UserGrantRole", "UserRevokeRole"],
+    ...["RoleAdd", "RoleDelete", "RoleGrantPermission", "RoleRevokePermission"],
+    ...["Lock", "Unlock", "Campaign", "Proclaim", "Resign"],
+  ]);
 });
 
 test.each([

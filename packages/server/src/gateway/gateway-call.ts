@@ -17,7 +17,7 @@ import { jsonFailure } from "./json-errors.ts";
 import { JsonError, type JsonLimits, JsonValues } from "./json-values.ts";
 import { Responder, type ResponderParts } from "./responder.ts";
 import type { Schema } from "./schema.ts";
-import { isWrite, refuseUnknownFields } from "./unknown-fields.ts";
+import { refuseUnknownFields } from "./unknown-fields.ts";
 
 /** Messages of a stream that are delivered before other work gets its turn. */
 const messagesAtOnce = 64;
@@ -171,7 +171,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   #take(json: object): void {
     const { request, method } = this.#route;
     const message = requestFromJson(request, json);
-    if (isWrite(method)) refuseUnknownFields(request, json);
+    if (method.changes !== undefined) refuseUnknownFields(request, json);
     const { messageBytesMax, server } = this.#parts;
     if (message.length > messageBytesMax) {
       throw new JsonError(

@@ -4,14 +4,8 @@
  *
  * A field passes where dropping it changes nothing: if it has a zero value, or belongs to a response that a script passes on.
  */
-import { ElectionMethods, MembershipMethods } from "@quorate/api";
-import type { Method } from "@quorate/calls";
 import { JsonError } from "./json-values.ts";
 import { type Schema, schemaOf } from "./schema.ts";
-
-/** Two methods differ from what their rule for retries suggests. */
-export const isWrite = ({ path, repeat }: Method): boolean =>
-  repeat === "write" ? path !== ElectionMethods.leader : path === MembershipMethods.apply;
 
 /** The further fields of a response that is also a request: of a range, a grant, a lock and a campaign. All must be there. */
 const passedOn: readonly (readonly [request: string, ...fields: string[]])[] = [
