@@ -1,4 +1,5 @@
 /** The commands of quoratectl for users, roles, mirrors and shells. */
+import { hash, randomBytes } from "node:crypto";
 import { dirname } from "node:path";
 import { decodeKeyValue, newPutRequest } from "@quorate/api";
 import type { Client } from "@quorate/client";
@@ -69,7 +70,7 @@ async function pairsOf(client: Client, prefix: string): Promise<string[]> {
     pairs.push(
       ...kvs
         .map(decodeKeyValue)
-        .map(({ key, value }) => `${Buffer.from(key).toString().slice(prefix.length)}=${value.length}`),
+        .map(({ key, value }) => `${Buffer.from(key).toString().slice(prefix.length)}=${hash("sha256", value)}`),
     );
   }
   return pairs;
@@ -88,7 +89,7 @@ test("make-mirror copies all keys and then their changes, also after a restart o
     });
   }
   for (const name of ["a/large1", "a/large2", "elsewhere"])
-    await source.put({ key: Buffer.from(name), value: Buffer.alloc(1_000_000) });
+    await source.put({ key: Buffer.from(name), value: randomBytes(1_000_000) });
   const args = [
     "--endpoints",
     from.clientUrl,

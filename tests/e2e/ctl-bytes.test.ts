@@ -61,6 +61,7 @@ describe.each(tools.filter(([, path]) => path !== undefined))("%s", (_, path) =>
     expect(await values()).toEqual(["b=\xff\x00\n", "c\xfe=\xfd"]);
     expect(run("txn", 'value("b") = "\\xff\\x00\\n"\n\ndel b\ndel "c\\xfe"\n\n\n')).toBe("SUCCESS\n\n1\n\n1\n");
     run("txn", `\nput large "${"x".repeat(1_000_000)}"\n\n\n`);
-    expect((await values())[0]?.length).toBe(1_000_006);
+    const [large] = await values();
+    expect([large.length, /^large=x+$/.test(large)]).toEqual([1_000_006, true]);
   });
 });

@@ -1,6 +1,8 @@
 /** `quoratectl make-mirror` between two clusters, with large transactions, outages and slow links. */
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { decodeKeyValue } from "@quorate/api";
 import { type Client, prefixEnd } from "@quorate/client";
 import { afterEach, describe, expect, test } from "vitest";
 import { pause, realBinary, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
@@ -11,7 +13,9 @@ afterEach(() => scope.close());
 
 const patient = { timeoutMs: 90_000, intervalMs: 200 };
 const all = { key: Buffer.from("a/"), rangeEnd: prefixEnd(Buffer.from("a/")) };
-const putOp = (key: string, bytes = 1) => ({ requestPut: { key: Buffer.from(key), value: Buffer.alloc(bytes) } });
+/** Bytes that differ for each key and position, so that a misplaced part shows. */
+const valueOf = (key: string, bytes: number) => createHash("shake256", { outputLength: bytes }).update(key).digest();
+const putOp = (key: string, bytes = 1) => ({ requestPut: { key: Buffer.from(key), value: valueOf(key, bytes) } });
 
 async function startOne(program: string, flags: string[] = []): Promise<[ServerMember, Client]> {
   const { members } = await ServerCluster.start(scope, { program, members: 1, flags });
@@ -28,6 +32,16 @@ const revisionWith = (client: Client, keys: number): Promise<number> =>
     },
     patient,
   );
+
+async function expectCopied(copy: Client, key: string, bytes: number): Promise<void> {
+  const { kvs } = await copy.range({ key: Buffer.from(key) });
+  const { value } = decodeKeyValue(kvs[0]);
+  expect({ key, bytes: value.length, isEqual: valueOf(key, bytes).equals(value) }).toEqual({
+    key,
+    bytes,
+    isEqual: true,
+  });
+}
 
 /** Returns the URL of a relay with large buffers, in which small messages wait for the large ones before them. */
 async function slowLink(target: ServerMember, bytesPerSecond: number): Promise<string> {
@@ -65,6 +79,7 @@ for (const program of ["quorate", "etcd-3.6"]) {
       let revision = await revisionWith(copy, 1);
       await source.txn({ success: [putOp("a/x", 900_000), putOp("a/y", 900_000)] });
       expect(await revisionWith(copy, 3)).toBe(++revision);
+      for (const key of ["a/x", "a/y"]) await expectCopied(copy, key, 900_000);
       const inner = (at: number) => Array.from({ length: 64 }, (_, i) => putOp(`a/n/${at}/${i}`));
       await source.txn({ success: Array.from({ length: 64 }, (_, at) => ({ requestTxn: { success: inner(at) } })) });
       expect(await revisionWith(copy, 4099)).toBe(++revision);
@@ -94,6 +109,7 @@ test("make-mirror copies a value that needs 20 s on the link to the destination"
   await source.txn({ success: [putOp("a/large", 400_000)] });
   await source.txn({ success: [putOp("a/small")] });
   await revisionWith(copy, 2);
+  await expectCopied(copy, "a/large", 400_000);
 }, 120_000);
 
 test("make-mirror copies values that need 8 s on the links to the three members of the source", async () => {
@@ -109,4 +125,5 @@ test("make-mirror copies values that need 8 s on the links to the three members 
   await revisionWith(copy, 1);
   await source.txn({ success: [putOp("a/after", 400_000)] });
   await revisionWith(copy, 2);
+  for (const key of ["a/before", "a/after"]) await expectCopied(copy, key, 400_000);
 }, 120_000);
