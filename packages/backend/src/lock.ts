@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, FileLock } from "@quorate/base";
+import { type Disk, type DiskFile, type FileLock, sleepOn } from "@quorate/base";
 import type { BackendOptions } from "./types.ts";
 
 const retryMs = 50;
@@ -39,6 +39,6 @@ export async function openLocked(
       warned = true;
       options.logger.log("warn", "waiting for another process to unlock the database file", { path });
     }
-    await new Promise<void>((resolve) => options.clock.startTimer(retryMs, resolve));
+    await sleepOn(options.clock, retryMs);
   }
 }

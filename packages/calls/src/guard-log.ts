@@ -7,23 +7,21 @@ const repeatMs = 10_000;
 /** Names the client and the limit in the log whenever a guard acts, at a bounded rate. */
 export class GuardLog {
   readonly #logger: Logger;
-  readonly #clock: Clock;
+  readonly #fullBudgets: RepeatFilter;
   readonly #repeats: RepeatFilter;
 
   constructor({ logger, clock }: { readonly logger: Logger; readonly clock: Clock }) {
     this.#logger = logger;
-    this.#clock = clock;
+    this.#fullBudgets = new RepeatFilter(() => clock.nowMs(), repeatMs);
     this.#repeats = new RepeatFilter(() => clock.nowMs());
   }
 
   /** Names the largest holder whenever a budget of the pool refuses a client, or lets it wait. */
   follow(pool: MemoryPool): void {
     for (const [account, budget] of Object.entries(pool.budgets)) {
-      let nextMs = Number.NEGATIVE_INFINITY;
       budget.onFull = () => {
-        const largest = this.#clock.nowMs() < nextMs ? undefined : budget.largest();
-        if (largest === undefined) return;
-        nextMs = this.#clock.nowMs() + repeatMs;
+        const largest = this.#fullBudgets.hasPassed(account) ? undefined : budget.largest();
+        if (largest === undefined || !this.#fullBudgets.passes(account)) return;
         const { peer, bytes: held } = largest;
         this.#logger.log(
           "warn",

@@ -5,11 +5,14 @@ export function rethrowBug(cause: unknown): void {
   if (cause instanceof InvariantError) throw cause;
 }
 
+/** Throws `cause` where nothing catches it. */
+export function endProcess(cause: unknown): void {
+  process.nextTick(() => {
+    throw cause instanceof Error ? cause : new Error(String(cause));
+  });
+}
+
 /** Runs `work` without waiting for it. It must handle all expected errors. Any other error ends the process. */
 export function inBackground(work: Promise<void>): void {
-  work.catch((cause: unknown) => {
-    process.nextTick(() => {
-      throw cause instanceof Error ? cause : new Error(String(cause));
-    });
-  });
+  work.catch(endProcess);
 }

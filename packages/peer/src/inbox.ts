@@ -1,4 +1,4 @@
-import { hexId, errorText } from "@quorate/base";
+import { hexId, errorText, RepeatFilter } from "@quorate/base";
 import { type Message, MessageType } from "@quorate/raft";
 import { inBackground, rethrowBug } from "./bugs.ts";
 import type { PeerContext } from "./context.ts";
@@ -21,10 +21,11 @@ export type InboxContext = Pick<PeerContext, "host" | "peerId" | "logger" | "clo
 export class Inbox {
   readonly #peer: InboxContext;
   readonly #waiting: { proposals: number; others: number } = { proposals: 0, others: 0 };
-  #loggedMs = Number.NEGATIVE_INFINITY;
+  readonly #repeats: RepeatFilter;
 
   constructor(peer: InboxContext) {
     this.#peer = peer;
+    this.#repeats = new RepeatFilter(() => peer.clock.nowMs(), logEveryMs);
   }
 
   deliver(message: Message, runId?: string): void {
@@ -64,10 +65,8 @@ export class Inbox {
   }
 
   #warn(text: string, message: Message, error?: string): void {
-    const { clock, host, logger } = this.#peer;
-    const now = clock.nowMs();
-    if (now - this.#loggedMs < logEveryMs) return;
-    this.#loggedMs = now;
+    if (!this.#repeats.passes("")) return;
+    const { host, logger } = this.#peer;
     logger.log("warn", text, {
       "message-type": message.type,
       "local-member-id": hexId(host.memberId),

@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import { hexId } from "@quorate/base";
+import { hexId, RepeatFilter } from "@quorate/base";
 import { type Message, MessageType } from "@quorate/raft";
 import type { PeerContext, StreamKind } from "./context.ts";
 import { Inbox } from "./inbox.ts";
@@ -18,7 +18,7 @@ export class Peer {
   readonly #readers: readonly StreamReader[];
   readonly #pipeline: Pipeline;
   readonly #snapshots: SnapshotSender;
-  #loggedMs = Number.NEGATIVE_INFINITY;
+  readonly #repeats: RepeatFilter;
 
   constructor(context: PeerContext) {
     const inbox = new Inbox(context);
@@ -27,6 +27,7 @@ export class Peer {
     this.#readers = [new StreamReader(context, "message", inbox), new StreamReader(context, "msgapp", inbox)];
     this.#pipeline = new Pipeline(context);
     this.#snapshots = new SnapshotSender(context);
+    this.#repeats = new RepeatFilter(() => context.clock.nowMs(), logEveryMs);
     context.activity.onReached = () => this.#redialNow();
   }
 
@@ -82,11 +83,9 @@ export class Peer {
   }
 
   #dropped(message: Message): void {
-    const { host, peerId, logger, clock } = this.context;
+    const { host, peerId, logger } = this.context;
     host.reportUnreachable(peerId);
-    const now = clock.nowMs();
-    if (now - this.#loggedMs < logEveryMs) return;
-    this.#loggedMs = now;
+    if (!this.#repeats.passes("")) return;
     logger.log("warn", "dropped internal Raft message since sending buffer is full", {
       "message-type": message.type,
       "local-member-id": hexId(host.memberId),

@@ -9,7 +9,7 @@ import {
   noMember,
   type RateLimit,
   type Scheduler,
-  type Timer,
+  TaskGroup,
 } from "@quorate/base";
 import { HostLookups } from "@quorate/platform";
 import { type Message, MessageType } from "@quorate/raft";
@@ -78,12 +78,12 @@ export class PeerTransport {
   readonly #remotes: Map<MemberId, RemoteRecord> = new Map();
   readonly #listening: Set<Listening> = new Set();
   readonly #uploads: Set<Promise<void>> = new Set();
-  #heartbeat: Timer | undefined;
-  #closed = false;
+  readonly #tasks: TaskGroup;
 
   constructor(host: PeerHost, options: PeerTransportOptions) {
     this.#host = host;
     this.#options = options;
+    this.#tasks = new TaskGroup(options.clock);
     this.#scheduler = options.scheduler ?? newScheduler(options.clock);
     this.#limits = { ...defaultLimits, ...options.limits };
     const { dialTimeoutMs, tls, localAddress, portFor } = options;
@@ -104,7 +104,9 @@ export class PeerTransport {
       peer: (id) => this.#peers.get(id)?.peer,
       addRemote: (id, urls) => this.addRemote(id, urls),
     });
-    this.#beatLater();
+    this.#tasks.every(this.#limits.streamHeartbeatMs, () => {
+      for (const { peer } of this.#peers.values()) peer.heartbeat();
+    });
   }
 
   /** Returns the bytes that the memory budgets of the transport use. */
@@ -130,14 +132,14 @@ export class PeerTransport {
       limits: this.#limits,
       tls: this.#options.tls,
     });
-    if (this.#closed) await listening.close();
+    if (this.#tasks.isStopped) await listening.close();
     this.#listening.add(listening);
     return listening;
   }
 
   /** Connects to a member. If it is already a peer, its URLs do not change. */
   addPeer(id: MemberId, urls: readonly string[]): void {
-    if (this.#closed || id === this.#host.memberId || this.#peers.has(id)) return;
+    if (this.#tasks.isStopped || id === this.#host.memberId || this.#peers.has(id)) return;
     this.#dropRemote(id);
     const context = this.#contextFor(id, urls, true);
     const record = { peer: new Peer(context), prober: new Prober(context) };
@@ -178,7 +180,7 @@ export class PeerTransport {
    * can name wrong ones for this ID, but a member repeats its request.
    */
   addRemote(id: MemberId, urls: readonly string[]): void {
-    if (this.#closed || id === noMember || id === this.#host.memberId) return;
+    if (this.#tasks.isStopped || id === noMember || id === this.#host.memberId) return;
     if (this.#peers.has(id) || this.#host.isRemoved(id)) return;
     const known = this.#remotes.get(id);
     if (known !== undefined) {
@@ -206,7 +208,7 @@ export class PeerTransport {
       }
       const record = this.#peers.get(message.to);
       if (record !== undefined) record.peer.send(message);
-      else if (!this.#closed) this.#sendToRemote(message);
+      else if (!this.#tasks.isStopped) this.#sendToRemote(message);
     }
   }
 
@@ -249,8 +251,7 @@ export class PeerTransport {
 
   /** Closes all listeners and connections. Can be called again. */
   async close(): Promise<void> {
-    this.#closed = true;
-    this.#heartbeat?.cancel();
+    this.#tasks.stop();
     this.removeAllPeers();
     for (const id of [...this.#remotes.keys()]) this.#dropRemote(id);
     await Promise.all([...this.#uploads]);
@@ -292,13 +293,5 @@ export class PeerTransport {
   #dropRemote(id: MemberId): void {
     this.#remotes.get(id)?.pipeline.stop();
     this.#remotes.delete(id);
-  }
-
-  #beatLater(): void {
-    this.#heartbeat = this.#options.clock.startTimer(this.#limits.streamHeartbeatMs, () => {
-      if (this.#closed) return;
-      for (const { peer } of this.#peers.values()) peer.heartbeat();
-      this.#beatLater();
-    });
   }
 }

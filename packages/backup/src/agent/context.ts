@@ -1,4 +1,4 @@
-import { errorText, InvariantError, type Logger } from "@quorate/base";
+import { errorText, InvariantError, type Logger, RepeatFilter } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { BackupError } from "../errors.ts";
 import type { BackupTarget } from "../target.ts";
@@ -23,13 +23,12 @@ export interface AgentContext extends LongTask {
   readonly acceptedClusterId: string | undefined;
 }
 
-const repeatedLogMs = 60_000;
-
 /** Counts the failures of one job that the agent repeats. It logs the first one, one each minute, and the recovery. */
 export class Failures {
   readonly #context: Pick<AgentContext, "logger" | "metrics">;
   readonly #job: string;
-  #loggedAtMs: number | undefined;
+  /** Undefined while the job works. */
+  #repeats: RepeatFilter | undefined;
 
   /** @param job completes "cannot …". */
   constructor(context: Pick<AgentContext, "logger" | "metrics">, job: string) {
@@ -41,14 +40,14 @@ export class Failures {
   add(error: unknown): void {
     if (error instanceof InvariantError) throw error;
     this.#context.metrics.failures_total += 1;
-    if (this.#loggedAtMs !== undefined && performance.now() - this.#loggedAtMs < repeatedLogMs) return;
-    this.#loggedAtMs = performance.now();
+    this.#repeats ??= new RepeatFilter(() => performance.now());
+    if (!this.#repeats.passes("")) return;
     const advice = error instanceof BackupError ? error.advice : undefined;
     this.#context.logger.log("warn", `cannot ${this.#job}`, { error: errorText(error), ...(advice && { advice }) });
   }
 
   clear(): void {
-    if (this.#loggedAtMs !== undefined) this.#context.logger.log("info", `can ${this.#job} again`);
-    this.#loggedAtMs = undefined;
+    if (this.#repeats !== undefined) this.#context.logger.log("info", `can ${this.#job} again`);
+    this.#repeats = undefined;
   }
 }

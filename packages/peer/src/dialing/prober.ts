@@ -1,5 +1,5 @@
-import { hexId, RepeatFilter, type Timer, errorText } from "@quorate/base";
-import { inBackground } from "../bugs.ts";
+import { hexId, RepeatFilter, TaskGroup, errorText } from "@quorate/base";
+import { endProcess } from "../bugs.ts";
 import type { PeerContext } from "../context.ts";
 
 /** A larger difference between the clocks is logged. */
@@ -16,15 +16,15 @@ export interface ProbeResult {
 /** Regularly measures the round trip time and the clock of one peer. The results are only shown and logged. */
 export class Prober {
   readonly #peer: PeerContext;
-  #timer: Timer | undefined;
+  readonly #tasks: TaskGroup;
   #result: ProbeResult = { roundTripMs: undefined, clockAheadMs: undefined };
   #failing = false;
-  #stopped = false;
   /** Limits log lines, because a wrong clock is noticed at each probe. */
   readonly #repeats: RepeatFilter;
 
   constructor(peer: PeerContext) {
     this.#peer = peer;
+    this.#tasks = new TaskGroup(peer.clock, endProcess);
     this.#repeats = new RepeatFilter(() => peer.clock.nowMs());
   }
 
@@ -33,15 +33,11 @@ export class Prober {
   }
 
   start(): void {
-    if (this.#stopped) return;
-    this.#timer = this.#peer.clock.startTimer(this.#peer.limits.probeIntervalMs, () => {
-      inBackground(this.#probe().then(() => this.start()));
-    });
+    this.#tasks.repeat(this.#peer.limits.probeIntervalMs, () => this.#probe());
   }
 
   stop(): void {
-    this.#stopped = true;
-    this.#timer?.cancel();
+    this.#tasks.stop();
   }
 
   async #probe(): Promise<void> {
@@ -70,7 +66,7 @@ export class Prober {
         });
       }
     } catch (cause) {
-      if (this.#stopped || this.#failing) return;
+      if (this.#tasks.isStopped || this.#failing) return;
       this.#failing = true;
       logger.log("warn", "prober detected unhealthy status", {
         "remote-peer-id": hexId(peerId),

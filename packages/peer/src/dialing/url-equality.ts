@@ -1,4 +1,4 @@
-import { type Clock, errorText } from "@quorate/base";
+import { type Clock, errorText, sleepOn } from "@quorate/base";
 import { hostLookups } from "@quorate/platform";
 import { isIP } from "node:net";
 import { parseTarget } from "./urls.ts";
@@ -41,7 +41,7 @@ export async function sameUrls(
     const [failure] = await learn(names, known, resolve);
     if (failure === undefined) continue;
     if (clock.nowMs() > lastTryMs) return { same: false, reason: failure };
-    await new Promise<void>((next) => void clock.startTimer(retryMs, next));
+    await sleepOn(clock, retryMs);
   }
 }
 
