@@ -6,6 +6,7 @@ import {
   MemoryPool,
   newScheduler,
   type ProxyMemorySizes,
+  TaskGroup,
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
@@ -210,7 +211,7 @@ class GrpcProxy {
   /** @throws GatewayError if an address is not available. */
   async open(): Promise<void> {
     const { listenAddress, metrics, syncIntervalMs, tls, clientTls } = this.#settings;
-    const { logger } = this.#ports;
+    const { clock, logger } = this.#ports;
     const serve = (socket: Socket): void => this.#grpc.attach(socket);
     // With a cluster key, the members have TLS. The module loads the library for certificates.
     const policy =
@@ -227,7 +228,8 @@ class GrpcProxy {
     }
     this.#registration?.start();
     this.#leasing?.start();
-    if (syncIntervalMs > 0) this.#syncLater();
+    if (syncIntervalMs > 0)
+      new TaskGroup(clock).repeat(syncIntervalMs, () => this.#context.caller.findMembers().catch(() => undefined));
     keepChecking(this.#context);
     if (tls?.cert !== undefined && clientTls?.requireClientCertificate !== true) warnUnlessUsers(this.#context);
     logger.log("info", "started gRPC proxy", { address: listenAddress });
@@ -270,13 +272,6 @@ class GrpcProxy {
     } catch (error) {
       throw new GatewayError(`listen tcp ${addressText(address)}: ${networkText(error)}`, { cause: error });
     }
-  }
-
-  #syncLater(): void {
-    this.#ports.clock.startTimer(this.#settings.syncIntervalMs, () => {
-      const again = (): void => this.#syncLater();
-      this.#context.caller.findMembers().then(again, again);
-    });
   }
 }
 

@@ -1,5 +1,5 @@
 import { decodeKeyValue } from "@quorate/api";
-import { errorText, hexId, utf8Decode, utf8Encode } from "@quorate/base";
+import { errorText, hexId, TaskGroup, utf8Decode, utf8Encode } from "@quorate/base";
 import { prefixEnd, Session } from "@quorate/client";
 import { hostName } from "@quorate/platform";
 import { userAdvice } from "./cluster-check.ts";
@@ -38,20 +38,19 @@ function parse(value: Uint8Array): RegisteredProxy | undefined {
 export class ProxyRegistration {
   readonly #context: ProxyContext;
   readonly #options: RegistrationOptions;
+  readonly #tasks: TaskGroup;
   #session: Session | undefined;
-  #isClosed = false;
 
   constructor(context: ProxyContext, options: RegistrationOptions) {
     this.#context = context;
     this.#options = options;
+    this.#tasks = new TaskGroup(context.clock);
   }
 
   /** Registers the proxy, and again each time that its lease is lost. */
   start(): void {
-    const { logger, clock } = this.#context;
-    const again = (): void => {
-      if (!this.#isClosed) clock.startTimer(retryMs, () => this.start());
-    };
+    const { logger } = this.#context;
+    const again = (): void => void this.#tasks.after(retryMs, () => this.start());
     this.#register().then(
       (session) => {
         this.#session = session;
@@ -68,7 +67,7 @@ export class ProxyRegistration {
 
   /** Removes the registration. */
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#tasks.stop();
     await this.#session?.close();
   }
 

@@ -1,6 +1,6 @@
 /** The members see only the certificate of the proxy. So the proxy asks them which credentials of clients have ended. */
 import { decodeClientTrustResponse, encodeClientTrustRequest, Status, TrustMethods } from "@quorate/api";
-import { errorText } from "@quorate/base";
+import { errorText, TaskGroup } from "@quorate/base";
 import type { Endpoint, Outcome, TlsOptions } from "@quorate/client";
 import { parseCertificates, type SecureConnection, type TlsMaterial, type TlsPolicy } from "@quorate/platform";
 import { ClientTrust } from "@quorate/platform/cluster-key";
@@ -35,9 +35,9 @@ class Revocations {
     connection.socket.once("close", () => this.#open.delete(connection));
   }
 
-  /** Asks all members, because each has its own copy of the key. Resolves after the first round, and goes on. */
-  async keepAsking(): Promise<void> {
-    const { caller, clock, logger } = this.#context;
+  /** Asks all members, because each has its own copy of the key. */
+  async askAll(): Promise<void> {
+    const { caller, logger } = this.#context;
     const answered = await Promise.all(
       caller.addresses.map((endpoint) =>
         this.#ask(endpoint).catch((error: unknown) => {
@@ -50,7 +50,6 @@ class Revocations {
       ),
     );
     this.#isKnown ||= answered.includes(true);
-    clock.startTimer(intervalMs, () => void this.keepAsking());
   }
 
   /** Returns whether the member has answered. */
@@ -85,7 +84,8 @@ class Revocations {
  */
 export async function withRevocations(policy: TlsPolicy, context: ProxyContext, tls: TlsOptions): Promise<TlsPolicy> {
   const revocations = new Revocations(context, tls);
-  await revocations.keepAsking();
+  await revocations.askAll();
+  new TaskGroup(context.clock).repeat(intervalMs, () => revocations.askAll());
   const extended = new WeakMap<TlsMaterial, TlsMaterial>();
   const material = (): TlsMaterial => {
     const files = policy.material();

@@ -1,5 +1,5 @@
 /** Forwards TCP connections to the members of a cluster. It does not read the bytes, so TLS works through it. */
-import { type Clock, errorText, listenHost, type Logger, type Random, type Timer, timerMsMax } from "@quorate/base";
+import { type Clock, errorText, listenHost, type Logger, type Random, TaskGroup, timerMsMax } from "@quorate/base";
 import { Port } from "@quorate/platform";
 import type { Socket } from "node:net";
 import type { Address, GivenEndpoint } from "../addresses/address.ts";
@@ -28,19 +28,19 @@ export class TcpGateway {
   readonly #endpoints: Endpoints;
   readonly #port: Port = new Port({ plain: (socket) => this.#serve(socket) });
   readonly #sockets: Set<Socket> = new Set();
-  #retryTimer: Timer | undefined;
-  #isClosed = false;
+  readonly #tasks: TaskGroup;
 
   constructor(options: GatewayOptions) {
     this.#options = options;
     this.#endpoints = new Endpoints(options.endpoints, options.random);
+    this.#tasks = new TaskGroup(options.clock);
   }
 
   /** Starts to listen. Returns the port number. @throws the system's error if the address is not available. */
   async open(address: Address): Promise<number> {
     const port = await this.#port.open({ host: listenHost(address.host), port: address.port });
     this.#options.logger.log("info", "ready to proxy client requests", { endpoints: this.#addresses() });
-    this.#startRetryTimer();
+    this.#tasks.repeat(Math.min(this.#options.retryDelayMs, timerMsMax), () => this.#retryInactive());
     return port;
   }
 
@@ -127,15 +127,9 @@ export class TcpGateway {
     logger.log("warn", message, { address: endpoint.text, interval, error: errorText(error) });
   }
 
-  /** Waits, dials all inactive members, and repeats this. */
-  #startRetryTimer(): void {
-    if (this.#isClosed) return;
-    const { clock, retryDelayMs } = this.#options;
-    this.#retryTimer = clock.startTimer(Math.min(retryDelayMs, timerMsMax), () => {
-      const inactive = this.#endpoints.members.filter((endpoint) => !endpoint.isActive);
-      const repeat = (): void => this.#startRetryTimer();
-      Promise.all(inactive.map((endpoint) => this.#retry(endpoint))).then(repeat, repeat);
-    });
+  async #retryInactive(): Promise<void> {
+    const inactive = this.#endpoints.members.filter((endpoint) => !endpoint.isActive);
+    await Promise.all(inactive.map((endpoint) => this.#retry(endpoint)));
   }
 
   async #retry(endpoint: GatewayEndpoint): Promise<void> {
@@ -149,8 +143,7 @@ export class TcpGateway {
 
   /** Stops listening, and closes all connections. Idempotent. */
   close(): void {
-    this.#isClosed = true;
-    this.#retryTimer?.cancel();
+    this.#tasks.stop();
     this.#port.close();
     for (const socket of this.#sockets) socket.destroy();
   }

@@ -11,7 +11,7 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from "@quorate/api";
-import { emptyBytes, equalBytes, errorText, textOfBytes } from "@quorate/base";
+import { emptyBytes, equalBytes, errorText, TaskGroup, textOfBytes } from "@quorate/base";
 import { Session } from "@quorate/client";
 import { userAdvice } from "../cluster-check.ts";
 import type { ProxyContext } from "../context.ts";
@@ -74,16 +74,17 @@ export class Leasing {
   readonly #context: ProxyContext;
   readonly #requests: LeasingRequests;
   readonly #keys: LeasedKeys;
+  readonly #tasks: TaskGroup;
   readonly #waiters: Set<Waiter> = new Set();
   /** Undefined while the proxy has no lease. Then it forwards all reads. */
   #session: Session | undefined;
   /** The newest header. */
   #header: ResponseHeader = newResponseHeader();
-  #isClosed = false;
 
   /** @param pauseMs time before the proxy takes a key again that others have written. */
   constructor(context: ProxyContext, prefix: string, pauseMs = 2000) {
     this.#context = context;
+    this.#tasks = new TaskGroup(context.clock);
     this.#requests = new LeasingRequests(prefix);
     this.#keys = new LeasedKeys(() => context.clock.nowMs(), pauseMs, context.memory.leasedKeys);
   }
@@ -92,10 +93,10 @@ export class Leasing {
 
   /** Gets a lease, and a new one each time that it is lost. */
   start(): void {
-    const { logger, clock } = this.#context;
-    const again = (): void => void clock.startTimer(retryMs, () => this.start());
+    const { logger } = this.#context;
+    const again = (): void => void this.#tasks.after(retryMs, () => this.start());
     this.#holdLease().then(again, (error: unknown) => {
-      if (this.#isClosed) return;
+      if (this.#tasks.isStopped) return;
       logger.log("warn", "reads are not cached now, because the proxy has no lease", {
         error: errorText(error),
         advice: userAdvice(error),
@@ -130,7 +131,7 @@ export class Leasing {
 
   /** Releases all keys, so that others can write them at once. */
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#tasks.stop();
     const session = this.#session;
     this.#session = undefined;
     await session?.close();
