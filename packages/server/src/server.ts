@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Disk, hexId, LogLimit, type MemberId } from "@quorate/base";
+import { type Disk, hexId, LogLimit, type MemberId, type TaskGroup } from "@quorate/base";
 import {
   type KeyWait,
   Member,
@@ -45,7 +45,6 @@ import { StallHandler } from "./status/stall-handler.ts";
 import { CertificateWatch } from "./tls/certificate-watch.ts";
 import type { TlsPolicies } from "./tls/policies.ts";
 import { PortAccess } from "./tls/port-access.ts";
-import type { Repeated } from "./background-jobs/repeat.ts";
 import { startBackgroundJobs } from "./background-jobs/background-jobs.ts";
 
 /** Time for the clients of a removed member to receive their last responses. It fails their open calls after 1 s. */
@@ -75,7 +74,7 @@ export class QuorateServer {
   readonly #gateway: JsonGateway | undefined;
   readonly #passwords: Passwords;
   readonly #audit: AuditOutput | undefined;
-  #backgroundJobs: Repeated | undefined;
+  #backgroundJobs: TaskGroup | undefined;
   #hasServed = false;
   #isRemoved = false;
   #peerPort: number | undefined;

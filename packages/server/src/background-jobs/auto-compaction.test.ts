@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { silentLogger } from "@quorate/base";
+import { silentLogger, TaskGroup } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { type CompactionHost, startAutoCompaction } from "./auto-compaction.ts";
@@ -9,6 +9,7 @@ const minuteMs = 60_000;
 /** A store with one new revision per minute. */
 class FakeStore implements CompactionHost {
   readonly clock: VirtualClock = new VirtualClock();
+  readonly tasks = new TaskGroup(this.clock);
   readonly logger = silentLogger;
   isLeader = true;
   /** Minute and revision of each compaction. */
@@ -36,21 +37,21 @@ class FakeStore implements CompactionHost {
 describe("automatic compaction", () => {
   test("the periodic mode keeps the revisions of the period", async () => {
     const store = new FakeStore();
-    const running = startAutoCompaction(store, { mode: "periodic", retentionMs: 10 * minuteMs });
+    startAutoCompaction(store.tasks, store, { mode: "periodic", retentionMs: 10 * minuteMs });
     await store.pass(35);
     expect(store.compactions).toEqual([
       [10, 1000],
       [20, 1010],
       [30, 1020],
     ]);
-    running?.stop();
+    store.tasks.stop();
     await store.pass(60);
     expect(store.compactions).toHaveLength(3);
   });
 
   test("a period of many hours is compacted once per hour", async () => {
     const store = new FakeStore();
-    startAutoCompaction(store, { mode: "periodic", retentionMs: 5 * 60 * minuteMs });
+    startAutoCompaction(store.tasks, store, { mode: "periodic", retentionMs: 5 * 60 * minuteMs });
     await store.pass(7 * 60 + 1);
     expect(store.compactions).toEqual([
       [300, 1000],
@@ -66,14 +67,14 @@ describe("automatic compaction", () => {
     [90, [90, 150]],
   ])("a period of %i minutes is never cut short, and is compacted at the minutes %j", async (period, minutes) => {
     const store = new FakeStore();
-    startAutoCompaction(store, { mode: "periodic", retentionMs: period * minuteMs });
+    startAutoCompaction(store.tasks, store, { mode: "periodic", retentionMs: period * minuteMs });
     await store.pass(160);
     expect(store.compactions).toEqual(minutes.map((minute) => [minute, 1000 + minute - minutes[0]]));
   });
 
   test("the revision mode keeps a number of revisions and looks every five minutes", async () => {
     const store = new FakeStore();
-    startAutoCompaction(store, { mode: "revision", retention: 100 });
+    startAutoCompaction(store.tasks, store, { mode: "revision", retention: 100 });
     await store.pass(11);
     expect(store.compactions).toEqual([
       [5, 905],
@@ -84,7 +85,7 @@ describe("automatic compaction", () => {
   test("only the leader compacts, and a new leader uses its own notes", async () => {
     const store = new FakeStore();
     store.isLeader = false;
-    startAutoCompaction(store, { mode: "periodic", retentionMs: 10 * minuteMs });
+    startAutoCompaction(store.tasks, store, { mode: "periodic", retentionMs: 10 * minuteMs });
     await store.pass(25);
     expect(store.compactions).toEqual([]);
     store.isLeader = true;
@@ -95,7 +96,7 @@ describe("automatic compaction", () => {
   test("a failed compaction is tried again, unless someone else has compacted", async () => {
     const store = new FakeStore();
     store.failure = new KvError("timeout");
-    startAutoCompaction(store, { mode: "periodic", retentionMs: 10 * minuteMs });
+    startAutoCompaction(store.tasks, store, { mode: "periodic", retentionMs: 10 * minuteMs });
     await store.pass(11);
     expect(store.compactions).toHaveLength(2);
     store.failure = new KvError("compacted");
@@ -106,12 +107,15 @@ describe("automatic compaction", () => {
   test("an unchanged store is not compacted again", async () => {
     const store = new FakeStore();
     Object.defineProperty(store, "revision", { value: 7 });
-    startAutoCompaction(store, { mode: "periodic", retentionMs: minuteMs });
+    startAutoCompaction(store.tasks, store, { mode: "periodic", retentionMs: minuteMs });
     await store.pass(10);
     expect(store.compactions).toEqual([[1, 7]]);
   });
 
-  test("mode off starts nothing", () => {
-    expect(startAutoCompaction(new FakeStore(), { mode: "off" })).toBeUndefined();
+  test("mode off starts nothing", async () => {
+    const store = new FakeStore();
+    startAutoCompaction(store.tasks, store, { mode: "off" });
+    await store.pass(600);
+    expect(store.compactions).toEqual([]);
   });
 });

@@ -1,8 +1,7 @@
 /** Compacts old revisions regularly, as `--auto-compaction-mode` and `--auto-compaction-retention` ask for. */
 import { KvError } from "@quorate/api";
-import { type Clock, errorText, type Logger } from "@quorate/base";
+import { type Clock, errorText, type Logger, type TaskGroup } from "@quorate/base";
 import type { AutoCompaction } from "../flags/index.ts";
-import { type Repeated, repeat } from "./repeat.ts";
 
 const hourMs = 3_600_000;
 /** The revision mode compacts this often. */
@@ -70,12 +69,12 @@ function byAge(host: CompactionHost, ageMs: number): Retention {
   return { lookMs: pauseMs / looksPerPause, pauseMs, horizon };
 }
 
-/** Starts the automatic compaction. Returns undefined if it is off. */
-export function startAutoCompaction(host: CompactionHost, setting: AutoCompaction): Repeated | undefined {
-  if (setting.mode === "off") return undefined;
+/** Starts the automatic compaction in `tasks`, unless it is off. */
+export function startAutoCompaction(tasks: TaskGroup, host: CompactionHost, setting: AutoCompaction): void {
+  if (setting.mode === "off") return;
   const retention = setting.mode === "revision" ? byCount(host, setting.retention) : byAge(host, setting.retentionMs);
   let done = { revision: 0, restsUntilMs: 0 };
-  return repeat(host, retention.lookMs, "the automatic compaction", async () => {
+  tasks.repeat(retention.lookMs, async () => {
     const revision = retention.horizon();
     if (!host.isLeader || revision <= done.revision || host.clock.nowMs() < done.restsUntilMs) return;
     if (await compactTo(host, setting.mode, revision))

@@ -1,11 +1,11 @@
 /** Work that a server does regularly by itself: automatic compaction, and the comparison of data between members. */
 import { AlarmAction, AlarmType, encodeAlarmRequest, encodeCompactionRequest } from "@quorate/api";
-import type { Clock, Logger, MemberId } from "@quorate/base";
+import { type Clock, errorText, type Logger, type MemberId, TaskGroup } from "@quorate/base";
 import { adviseSelf, anonymous, BootError, type Member, type Storage } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
 import { RequestKind } from "@quorate/state";
 import type { ServerConfig } from "../flags/index.ts";
-import { startAutoCompaction } from "./auto-compaction.ts";
+import { type CompactionHost, startAutoCompaction } from "./auto-compaction.ts";
 import {
   type CheckedCluster,
   checkPresentData,
@@ -15,7 +15,6 @@ import {
 } from "./corruption-check.ts";
 import type { KeysHash } from "./hash-verdicts.ts";
 import { fetchPeerHashes, type HashSource } from "./peer-hashes.ts";
-import { type Repeated, repeat } from "./repeat.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -71,44 +70,39 @@ export function startBackgroundJobs(
   member: Member,
   config: ServerConfig,
   { clock, logger, dial }: { readonly clock: Clock; readonly logger: Logger; readonly dial: DialSettings },
-): Repeated {
-  const cluster = new MemberCluster(member, logger, dial);
-  const asLeader = (work: () => Promise<void>) => async (): Promise<void> => {
-    if (member.isLeader) await work();
+): TaskGroup {
+  const warn = (name: string, error: unknown): void => {
+    if (!tasks.isStopped) logger.log("warn", `${name} failed`, { error: errorText(error) });
   };
-  const running: (Repeated | undefined)[] = [
-    startAutoCompaction(
-      {
-        clock,
-        logger,
-        get isLeader() {
-          return member.isLeader;
-        },
-        get revision() {
-          return member.stateMachine.store.revision;
-        },
-        compact: async (revision) => {
-          await member.whenProposed(RequestKind.compaction, encodeCompactionRequest({ revision }), anonymous);
-        },
-      },
-      config.autoCompaction,
-    ),
-  ];
-  const { corruptCheckTimeMs, compactHashCheckTimeMs, featureGates } = config;
-  if (corruptCheckTimeMs > 0) {
-    const check = asLeader(async () => await checkPresentData(cluster));
-    running.push(repeat({ clock, logger }, corruptCheckTimeMs, "the corruption check", check));
-  }
-  if (featureGates.CompactHashCheck) {
-    const compactions = new CompactionCheck(cluster);
-    const check = asLeader(async () => await compactions.check());
-    running.push(repeat({ clock, logger }, compactHashCheckTimeMs, "the compact hash check", check));
-  }
-  return {
-    stop: () => {
-      for (const one of running) one?.stop();
+  // The checks report their failures under their own names.
+  const tasks = new TaskGroup(clock, (error) => warn("the automatic compaction", error));
+  const checkAsLeader = (name: string, intervalMs: number, check: () => Promise<void>): void =>
+    tasks.repeat(intervalMs, async () => {
+      if (member.isLeader) await check().catch((error: unknown) => warn(name, error));
+    });
+  const host: CompactionHost = {
+    clock,
+    logger,
+    get isLeader() {
+      return member.isLeader;
+    },
+    get revision() {
+      return member.stateMachine.store.revision;
+    },
+    compact: async (revision) => {
+      await member.whenProposed(RequestKind.compaction, encodeCompactionRequest({ revision }), anonymous);
     },
   };
+  startAutoCompaction(tasks, host, config.autoCompaction);
+  const cluster = new MemberCluster(member, logger, dial);
+  const { corruptCheckTimeMs, compactHashCheckTimeMs, featureGates } = config;
+  if (corruptCheckTimeMs > 0)
+    checkAsLeader("the corruption check", corruptCheckTimeMs, () => checkPresentData(cluster));
+  if (featureGates.CompactHashCheck) {
+    const compactions = new CompactionCheck(cluster);
+    checkAsLeader("the compact hash check", compactHashCheckTimeMs, () => compactions.check());
+  }
+  return tasks;
 }
 
 /** Gives the corruption checks access to a running member. */

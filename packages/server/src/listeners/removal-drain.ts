@@ -1,5 +1,5 @@
 import { ClusterMethods } from "@quorate/api";
-import { type Logger, sleepOn, type Timer } from "@quorate/base";
+import { type Logger, sleepOn, TaskGroup } from "@quorate/base";
 import { drainLimitMs, type Member } from "@quorate/member";
 import type { OpenStreams } from "../calls/open-streams.ts";
 import type { ClientListeners } from "./client-listeners.ts";
@@ -26,15 +26,15 @@ interface DrainParts {
 export class RemovalDrain {
   readonly #member: Member;
   readonly #parts: DrainParts;
+  readonly #tasks: TaskGroup;
   #isAway = false;
-  #timer: Timer | undefined;
   #drained: Promise<void> = Promise.resolve();
   #noticeMs = Number.NEGATIVE_INFINITY;
-  #isStopped = false;
 
   constructor(member: Member, parts: DrainParts) {
     this.#member = member;
     this.#parts = parts;
+    this.#tasks = new TaskGroup(member.clock);
   }
 
   /** Why this member serves no clients. Undefined if no removal keeps it from that. */
@@ -47,11 +47,9 @@ export class RemovalDrain {
     const { clock } = this.#member;
     const isRetry = clock.nowMs() - this.#noticeMs < retryWindowMs;
     this.#noticeMs = clock.nowMs();
-    if (this.#isStopped || isRetry) return this.#drained;
+    if (this.#tasks.isStopped || isRetry) return this.#drained;
     this.#isAway = true;
-    this.#drained = this.#drain().then(() => {
-      if (!this.#isStopped) this.#timer = clock.startTimer(commitMs, () => this.#serveAgain());
-    });
+    this.#drained = this.#drain().then(() => void this.#tasks.after(commitMs, () => this.#serveAgain()));
     return this.#drained;
   }
 
@@ -77,7 +75,6 @@ export class RemovalDrain {
 
   /** Call this when the listeners close. */
   stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+    this.#tasks.stop();
   }
 }

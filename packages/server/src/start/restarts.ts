@@ -1,6 +1,6 @@
 /** Looks at the machine in each round, and starts the server again when its `MachineSettings` no longer fit. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { errorText, InvariantError, type Logger, type MemberId } from "@quorate/base";
+import { errorText, InvariantError, type Logger, type MemberId, RepeatFilter } from "@quorate/base";
 import { BootError, DirectoryChanged, type MemberPorts, type MemberStopReason } from "@quorate/member";
 import { warnOfNoFlock } from "../boot/directory-warnings.ts";
 import type { StartAttempt, Supervised } from "../boot/start-hooks.ts";
@@ -9,7 +9,7 @@ import { noteDirectory } from "./directory-notes.ts";
 import { MachineSettings, type ReadCommand } from "./machine-settings.ts";
 
 const roundMs = 1000;
-const roundsPerWarning = 10;
+const warningIntervalMs = 10_000;
 
 export class Restarts {
   readonly #read: ReadCommand;
@@ -101,9 +101,11 @@ export class Restarts {
   }
 
   async #watch(settings: MachineSettings, logger: Logger): Promise<void> {
-    for (let round = 0; settings === this.#settings; round++) {
+    const repeats = new RepeatFilter(() => performance.now(), warningIntervalMs);
+    while (settings === this.#settings) {
+      const mayWarn = repeats.passes("");
       const warn = (message: string, reason: string | undefined): void => {
-        if (reason !== undefined && round % roundsPerWarning === 0) logger.log("warn", message, { reason });
+        if (reason !== undefined && mayWarn) logger.log("warn", message, { reason });
       };
       warn("this machine waits for its cluster", settings.obstacle);
       if (settings.obstacle === undefined) warn("this member lacks its address", settings.absence);

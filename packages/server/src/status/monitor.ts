@@ -16,9 +16,8 @@ import {
   ProtoError,
   runsOldRelease,
 } from "@quorate/api";
-import { deadlinesFor, errorText, type Logger, type LogIndex, type MemberId, noMember } from "@quorate/base";
+import { deadlinesFor, errorText, type Logger, type LogIndex, type MemberId, noMember, TaskGroup } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { type Repeated, repeat } from "../background-jobs/repeat.ts";
 import { LocalView, viewIn, type ViewParts } from "./local-view.ts";
 import { type PeerViewAnswer, PeerViews, type PostStatus } from "./peer-views.ts";
 import { ToleranceLog } from "./tolerance-log.ts";
@@ -39,10 +38,10 @@ export class StatusMonitor {
   readonly #parts: MonitorParts;
   readonly #view: LocalView;
   readonly #peers: PeerViews;
+  readonly #tasks: TaskGroup;
   #latest: ClusterStatusResponse | undefined;
   #running: Promise<ClusterStatusResponse> | undefined;
   #checking: Promise<ConnectionCheck[]> | undefined;
-  #rounds: Repeated | undefined;
   #idleRounds = 0;
   /** The leader, term, commit index and connections in the last round, as one text for comparison. */
   #evidence = "";
@@ -52,17 +51,20 @@ export class StatusMonitor {
     this.#parts = parts;
     this.#peers = new PeerViews(member, parts.post);
     this.#view = new LocalView(member, parts);
+    this.#tasks = new TaskGroup(member.clock, (error) => {
+      if (!this.#tasks.isStopped) this.#warn(error);
+    });
   }
 
   start(): void {
     const { clock } = this.#member;
     const { logger } = this.#parts;
     const log = new ToleranceLog(logger, clock.nowMs());
-    this.#rounds = repeat({ clock, logger }, roundMs, "reading the status of the cluster", async () => {
+    this.#tasks.repeat(roundMs, async () => {
       this.#view.onRound();
       if (this.#maySkipRound()) return;
       const status = await this.read();
-      if (this.#rounds !== undefined && status.quorumDoubt === "") log.onStatus(status, clock.nowMs());
+      if (!this.#tasks.isStopped && status.quorumDoubt === "") log.onStatus(status, clock.nowMs());
     });
   }
 
@@ -92,8 +94,7 @@ export class StatusMonitor {
   }
 
   stop(): void {
-    this.#rounds?.stop();
-    this.#rounds = undefined;
+    this.#tasks.stop();
   }
 
   /** The status without a wait. At a follower, it is up to four seconds old. */
@@ -176,9 +177,11 @@ export class StatusMonitor {
 
   /** Like `read`, in the background. */
   refresh(): void {
-    this.read().catch((error: unknown) => {
-      this.#parts.logger.log("warn", "reading the status of the cluster failed", { error: errorText(error) });
-    });
+    this.read().catch((error: unknown) => this.#warn(error));
+  }
+
+  #warn(error: unknown): void {
+    this.#parts.logger.log("warn", "reading the status of the cluster failed", { error: errorText(error) });
   }
 
   async #read(): Promise<ClusterStatusResponse> {

@@ -1,4 +1,4 @@
-import { type Clock, type Logger, type Timer } from "@quorate/base";
+import { type Clock, type Logger, RepeatFilter, TaskGroup } from "@quorate/base";
 import {
   type CertificateInUse,
   expiresSoon,
@@ -25,9 +25,8 @@ export class CertificateWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #policies: Readonly<Record<string, TlsPolicy | undefined>>;
-  /** Wall clock time of the last warning, by its subject. */
-  readonly #warnedMs: Map<string, number> = new Map();
-  #timer: Timer | undefined;
+  readonly #repeats: RepeatFilter;
+  readonly #tasks: TaskGroup;
 
   /** @param policies by the side of the server that uses them. */
   constructor(clock: Clock, logger: Logger, policies: Readonly<Record<string, TlsPolicy | undefined>>, ring?: KeyRing) {
@@ -36,6 +35,8 @@ export class CertificateWatch {
     this.#clock = clock;
     this.#logger = logger;
     this.#policies = policies;
+    this.#repeats = new RepeatFilter(() => clock.nowMs(), dayMs);
+    this.#tasks = new TaskGroup(clock);
   }
 
   /** Returns each certificate once per file and side. */
@@ -56,22 +57,19 @@ export class CertificateWatch {
 
   /** Checks now and from then on. It warns of a certificate once a day, and again when it has expired. */
   start(): void {
+    this.#check();
+    this.#tasks.every(checkMs, () => this.#check());
+  }
+
+  #check(): void {
     const nowMs = this.#clock.wallMs();
     for (const watched of this.certificates()) {
       const { certificate, endMs } = watched;
       const isOver = endMs <= nowMs;
-      if (expiresSoon(watched, nowMs) && this.#isDue(`${certificate.fingerprint256} ${isOver}`))
+      if (expiresSoon(watched, nowMs) && this.#repeats.passes(`${certificate.fingerprint256} ${isOver}`))
         this.#warn(watched, isOver);
     }
     this.#warnOfSubjects();
-    this.#timer = this.#clock.startTimer(checkMs, () => this.start());
-  }
-
-  #isDue(subject: string): boolean {
-    const nowMs = this.#clock.wallMs();
-    if (nowMs - (this.#warnedMs.get(subject) ?? Number.NEGATIVE_INFINITY) < dayMs) return false;
-    this.#warnedMs.set(subject, nowMs);
-    return true;
   }
 
   #warnOfSubjects(): void {
@@ -79,7 +77,7 @@ export class CertificateWatch {
     const refused = all.filter((one) => all.some((ca) => looksSelfSigned(one.certificate, ca.certificate)));
     const message =
       "a certificate has the same subject as its CA, so Quorate and other programs with OpenSSL refuse it; issue it again with another subject (CN)";
-    for (const { file } of refused) if (this.#isDue(file)) this.#logger.log("warn", message, { file });
+    for (const { file } of refused) if (this.#repeats.passes(file)) this.#logger.log("warn", message, { file });
   }
 
   #warn(watched: Watched, isOver: boolean): void {
@@ -97,6 +95,6 @@ export class CertificateWatch {
   }
 
   stop(): void {
-    this.#timer?.cancel();
+    this.#tasks.stop();
   }
 }

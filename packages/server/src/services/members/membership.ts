@@ -1,5 +1,5 @@
 import { encodeOperation, isRunning, MembershipMethods } from "@quorate/api";
-import { emptyBytes, equalBytes, type StreamCall } from "@quorate/base";
+import { emptyBytes, equalBytes, sleepOn, type StreamCall } from "@quorate/base";
 import type { KeyRing } from "@quorate/platform/cluster-key";
 import { clientName } from "../../calls/admit.ts";
 import { authorOf } from "../../calls/author.ts";
@@ -35,7 +35,7 @@ async function sendChanges(
       sent = message;
     }
     if (hasEnded) return;
-    await new Promise<void>((resolve) => clock.startTimer(watchMs, resolve));
+    await sleepOn(clock, watchMs);
   }
 }
 
