@@ -1,4 +1,4 @@
-import { budgets, type Clock, type Timer, TurnBudget } from "@quorate/base";
+import { budgets, type Clock, TaskGroup, TurnBudget } from "@quorate/base";
 import type { CompactionProgress, MvccStore } from "@quorate/mvcc";
 import type { MemberOptions } from "../options.ts";
 
@@ -25,6 +25,7 @@ export class CompactionRunner {
   onFailure: ((error: unknown) => void) | undefined;
   readonly #store: MvccStore;
   readonly #clock: Clock;
+  readonly #tasks: TaskGroup;
   readonly #batchLimit: number;
   readonly #sleepMs: number;
   readonly #isHeld: () => boolean;
@@ -33,14 +34,13 @@ export class CompactionRunner {
   /** Working time since the last pause. */
   #workedMs = 0;
   #running = false;
-  #stopped = false;
-  #pauseTimer: Timer | undefined;
   #idleWaiters: (() => void)[] = [];
 
   /** @param isHeld tells whether deletes have to wait, for example for a commit of earlier deletes. */
   constructor(store: MvccStore, clock: Clock, options: CompactionOptions, isHeld: () => boolean) {
     this.#store = store;
     this.#clock = clock;
+    this.#tasks = new TaskGroup(clock, (error) => this.onFailure?.(error));
     this.#batchLimit = options.compactionBatchLimit ?? batchLimitDefault;
     this.#sleepMs = options.compactionSleepMs ?? sleepMsDefault;
     this.#isHeld = isHeld;
@@ -48,20 +48,19 @@ export class CompactionRunner {
 
   /** Starts working if there is a compaction. */
   start(): void {
-    if (this.#running || this.#stopped || !this.#store.compacting) return;
+    if (this.#running || this.#tasks.isStopped || !this.#store.compacting) return;
     this.#running = true;
     this.#clock.nextTurn(this.#step);
   }
 
   stop(): void {
-    this.#stopped = true;
-    this.#pauseTimer?.cancel();
+    this.#tasks.stop();
     this.#resolveIdle();
   }
 
   /** Resolves when no compaction is left, or when the runner stops. */
   async idle(): Promise<void> {
-    if (!this.#stopped && this.#store.compacting) {
+    if (!this.#tasks.isStopped && this.#store.compacting) {
       this.start();
       await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
     }
@@ -92,22 +91,18 @@ export class CompactionRunner {
     return true;
   }
 
-  #pause(ms: number): void {
-    this.#pauseTimer = this.#clock.startTimer(ms, this.#step);
-  }
-
   readonly #step = (): void => {
-    if (this.#stopped) return;
+    if (this.#tasks.isStopped) return;
     try {
       const progress = this.#isHeld() ? "held" : this.#work();
       if (progress === "idle") {
         this.#running = false;
         this.#resolveIdle();
-      } else if (progress === "held") this.#pause(heldRetryMs);
-      else if (this.#endsBatch()) this.#pause(this.#sleepMs);
+      } else if (progress === "held") this.#tasks.after(heldRetryMs, this.#step);
+      else if (this.#endsBatch()) this.#tasks.after(this.#sleepMs, this.#step);
       else this.#clock.nextTurn(this.#step);
     } catch (error) {
-      this.#stopped = true;
+      this.#tasks.stop();
       this.onFailure?.(error);
     }
   };

@@ -6,6 +6,7 @@ import {
   type MemberId,
   noMember,
   type Scheduler,
+  TaskGroup,
 } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { ClusterMembership } from "@quorate/state";
@@ -57,6 +58,8 @@ export class RunningContext implements MemberContext {
   readonly identity: Identity;
   readonly fail: (error: unknown) => void;
   readonly drainClients: () => Promise<void>;
+  readonly tasks: TaskGroup;
+  readonly serviceTasks: TaskGroup;
   lead: MemberId = noMember;
   schedule: () => void = () => undefined;
 
@@ -83,6 +86,8 @@ export class RunningContext implements MemberContext {
     this.requestTimeoutMs = requestTimeoutMs;
     this.drainClients = drainClients;
     this.fail = fail;
+    this.tasks = new TaskGroup(ports.clock, fail);
+    this.serviceTasks = new TaskGroup(ports.clock, fail);
     this.identity = new Identity(this, guarded, ports.random, listener);
   }
 

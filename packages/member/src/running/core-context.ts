@@ -1,4 +1,4 @@
-import type { Clock, ClusterId, Logger, MemberId, Scheduler } from "@quorate/base";
+import type { Clock, ClusterId, Logger, MemberId, Scheduler, TaskGroup } from "@quorate/base";
 import type { RawNode } from "@quorate/raft";
 import type { ClusterMembership } from "@quorate/state";
 import type { LeftUrls } from "../peer-rpc/left-urls.ts";
@@ -29,6 +29,10 @@ export interface CoreContext {
   readonly membership: ClusterMembership;
   /** The current leader, or `noMember`. The loop updates it. */
   readonly lead: MemberId;
+  /** Background work that lasts as long as the member. */
+  readonly tasks: TaskGroup;
+  /** Background work that ends earlier, when a removed member stops serving. */
+  readonly serviceTasks: TaskGroup;
   /** Requests a turn of the loop. */
   schedule(): void;
   /** Stops the member after an error that makes it unsafe to continue. */

@@ -11,7 +11,6 @@ import {
   type MemorySizes,
   type Scheduler,
   type Term,
-  type Timer,
   toLeaseId,
   type SnapshotFailure,
 } from "@quorate/base";
@@ -98,8 +97,6 @@ export class Member {
   /** Called at each heartbeat interval while the member runs. */
   onTick: (() => void) | undefined;
   readonly #onStop: (reason: MemberStopReason) => void;
-  #ticker: Timer | undefined;
-  #stopped = false;
 
   /**
    * @param storage must be open. The member closes it.
@@ -178,8 +175,12 @@ export class Member {
       downgrade.start();
       this.#storage.startCompaction();
     }
-    this.#tickLater();
+    this.#startTicks();
     loop.schedule();
+  }
+
+  get #stopped(): boolean {
+    return this.#parts.context.tasks.isStopped;
   }
 
   get stateMachine(): StateMachine {
@@ -313,11 +314,10 @@ export class Member {
     };
   }
 
-  #tickLater(): void {
+  #startTicks(): void {
     const { changes, context, leaders, leadership, lessor, loop, requests, snapshots, writer } = this.#parts;
     // Ticks that are missed because of a long turn are not repeated. They could cause an unnecessary election.
-    this.#ticker = context.clock.startTimer(this.options.heartbeatMs, () => {
-      if (this.#stopped) return;
+    context.tasks.every(this.options.heartbeatMs, () => {
       this.identity.onTick();
       if (this.#stopped) return;
       leaders.onTick();
@@ -341,7 +341,6 @@ export class Member {
       snapshots.onTick();
       leadership.onTick(writer.syncStartedMs);
       this.onTick?.();
-      this.#tickLater();
     });
   }
 
@@ -350,13 +349,9 @@ export class Member {
     this.#parts.requests.propose(kind, body, waiter, who, onlyTerm);
   }
 
-  /** The same as a promise. Rejects with `KvError` if the request is refused, also when it is applied. */
+  /** See `Requests.whenProposed`. */
   whenProposed(kind: number, body: Uint8Array, who: Proposer): Promise<ApplyResult> {
-    return new Promise((resolve, fail) => {
-      const settle = (outcome: ApplyResult): void =>
-        outcome.kind === "refused" ? fail(new KvError(outcome.code)) : resolve(outcome);
-      this.propose(kind, body, { settle, fail, author: who.author, caller: who.caller }, who);
-    });
+    return this.#parts.requests.whenProposed(kind, body, who);
   }
 
   /** Tells who made these revisions, as far as this member has received their writes. */
@@ -469,14 +464,10 @@ export class Member {
   }
 
   #halt(): void {
-    this.#stopped = true;
+    this.#parts.context.tasks.stop();
     this.identity.stop();
-    this.#parts.selfRemoval.stop();
     this.#parts.loop.stop();
-    this.#ticker?.cancel();
     this.watches.stop();
-    this.#parts.firstElection.stop();
-    this.#parts.earlyElection.stop();
     this.#parts.election.end();
     this.#endService();
   }
@@ -490,16 +481,10 @@ export class Member {
   /** Fails all current and later requests of clients. */
   #endService(): void {
     const stopped = new KvError("stopped");
-    this.publisher.stop();
-    this.#parts.clusterVersion.stop();
-    this.#parts.downgrade.stop();
+    this.#parts.context.serviceTasks.stop();
     this.lessor.demote();
     this.#parts.requests.stop(stopped);
     this.#parts.changes.stop(stopped);
-    this.#parts.promoter.stop();
-    this.#parts.voteWait.stop();
-    this.#parts.driver.stop();
-    this.#parts.addressChange.stop();
     this.leadership.stop(stopped);
   }
 

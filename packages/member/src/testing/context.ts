@@ -1,4 +1,4 @@
-import { deadlinesFor, type MemberId, newScheduler, noMember, silentLogger } from "@quorate/base";
+import { deadlinesFor, type MemberId, newScheduler, noMember, silentLogger, TaskGroup } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { Machines } from "../peer-rpc/machines.ts";
 import type { MemberContext } from "../running/context.ts";
@@ -16,6 +16,11 @@ export type ContextFields = Partial<Omit<MemberContext, "options" | "membership"
 export function partialContext(fields: ContextFields): MemberContext {
   const clock = fields.clock ?? new VirtualClock();
   let machines: Machines | undefined;
+  const fail =
+    fields.fail ??
+    ((error: unknown): never => {
+      throw error;
+    });
   const defaults = {
     localId: 1n as MemberId,
     clock,
@@ -29,9 +34,9 @@ export function partialContext(fields: ContextFields): MemberContext {
     lead: noMember,
     requestTimeoutMs: 7_000,
     schedule: () => undefined,
-    fail: (error: unknown) => {
-      throw error;
-    },
+    fail,
+    tasks: new TaskGroup(clock, fail),
+    serviceTasks: new TaskGroup(clock, fail),
   };
   // Copy getters as getters.
   return Object.defineProperties(defaults, Object.getOwnPropertyDescriptors(fields)) as unknown as MemberContext;

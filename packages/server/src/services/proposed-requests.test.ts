@@ -40,7 +40,7 @@ async function activate(served: ServedMember, alarm: number): Promise<readonly A
 test("the activation of the alarm NONE succeeds but does not reach the log, where it would end etcd 3.4", async () => {
   const served = await ServedMember.start();
   await activate(served, 1);
-  const propose = vi.spyOn(served.member, "propose");
+  const propose = vi.spyOn(served.member, "whenProposed");
   expect(await activate(served, 0)).toEqual([]);
   const read = encodeAlarmRequest({ action: AlarmAction.GET });
   expect(propose.mock.calls.map(([kind, body]) => [kind, body])).toEqual([[RequestKind.alarm, read]]);

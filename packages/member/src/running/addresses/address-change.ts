@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { hexId, type LogFields, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, type Job, type LogFields, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { checkPeer } from "../joining/peer-check.ts";
@@ -40,9 +40,8 @@ export class AddressChange {
   readonly #startedMs: number;
   /** The entries of the list that still need something from this process. */
   readonly #listed: Map<string, readonly string[]>;
-  /** For each name, the time of the next attempt. */
-  readonly #nextMs: Map<string, number> = new Map();
-  #isStopped = false;
+  /** One attempt at a time for each name. */
+  readonly #job: Job<string>;
 
   constructor(
     context: MemberContext,
@@ -52,6 +51,7 @@ export class AddressChange {
     this.#context = context;
     this.#changes = changes;
     this.#peers = peers;
+    this.#job = context.serviceTasks.job();
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
     this.#startedMs = context.clock.nowMs();
     this.#listed = new Map(context.options.addressesChanged === true ? context.options.initialCluster : []);
@@ -61,24 +61,15 @@ export class AddressChange {
     this.#listed.set(name, urls);
   }
 
-  stop(): void {
-    this.#isStopped = true;
-  }
-
   /** @param isPublished this member has caught up, so its stored members are the current ones. */
   onTick(isPublished: boolean): void {
-    const { clock, options } = this.#context;
-    if (this.#isStopped) return;
+    const { options } = this.#context;
     for (const [name, urls] of this.#listed) {
-      if (clock.nowMs() < (this.#nextMs.get(name) ?? 0)) continue;
-      this.#nextMs.set(name, Number.POSITIVE_INFINITY);
-      this.#attempt(name, urls, isPublished).then(
-        (isDone) => {
-          if (isDone && this.#listed.get(name) === urls) this.#listed.delete(name);
-          this.#nextMs.set(name, clock.nowMs() + (isPublished ? options.electionMs : options.heartbeatMs));
-        },
-        (error: unknown) => this.#context.fail(error),
-      );
+      this.#job.run(async () => {
+        const isDone = await this.#attempt(name, urls, isPublished);
+        if (isDone && this.#listed.get(name) === urls) this.#listed.delete(name);
+        return isPublished ? options.electionMs : options.heartbeatMs;
+      }, name);
     }
   }
 
@@ -107,7 +98,7 @@ export class AddressChange {
       probe(this.#context, member.id, urls),
       isSelf || isHalfRecorded ? undefined : probe(this.#context, member.id, member.peerUrls),
     ]);
-    if (this.#isStopped) return true;
+    if (this.#context.serviceTasks.isStopped) return true;
     // The list is outdated, or the member has both addresses. It records its own URLs if it has this flag.
     if (stored?.answers === true) {
       this.#peers.redirect(member.id, undefined);
@@ -159,7 +150,7 @@ export class AddressChange {
   }
 
   #warn(name: string, urls: readonly string[], reason: string): void {
-    if (this.#isStopped || !this.#repeats.passes(`${name} ${reason}`)) return;
+    if (this.#context.serviceTasks.isStopped || !this.#repeats.passes(`${name} ${reason}`)) return;
     const fields: LogFields = {
       name,
       "listed-peer-urls": [...urls],

@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { budgets, CorruptError, Fifo, invariant, type LogIndex, type Term, TurnBudget } from "@quorate/base";
+import { budgets, CorruptError, Fifo, invariant, type LogIndex, sleepOn, type Term, TurnBudget } from "@quorate/base";
 import { EntryType, type Entry } from "@quorate/raft";
 import {
   type LongChange,
@@ -152,9 +152,7 @@ export class Applier {
     const { clock, storage } = this.#context;
     this.#pausesWanted += 1;
     try {
-      while (this.isInEntry && !storage.isClosed) {
-        await new Promise<void>((resolve) => clock.startTimer(entryCheckMs, resolve));
-      }
+      while (this.isInEntry && !storage.isClosed) await sleepOn(clock, entryCheckMs);
     } finally {
       this.#pausesWanted -= 1;
     }

@@ -25,7 +25,7 @@ function follower({ preVote = true, localId = self } = {}, voters = [self, leade
     status: () => ({ config: { voters, votersOutgoing: [] } }),
   };
   const context = partialContext({ clock, node, localId, options: { heartbeatMs: 100, electionMs: 1000, preVote } });
-  return { clock, actions, node, election: new EarlyElection(context) };
+  return { clock, actions, node, tasks: context.tasks, election: new EarlyElection(context) };
 }
 
 describe("early election", () => {
@@ -78,9 +78,9 @@ describe("early election", () => {
   });
 
   test("a stopped member does not start an early election", async () => {
-    const { clock, actions, election } = follower();
+    const { clock, actions, election, tasks } = follower();
     election.onGone(leader);
-    election.stop();
+    tasks.stop();
     await clock.advance(200);
     expect(actions).toEqual(["forget"]);
   });

@@ -48,7 +48,7 @@ export class EarlyElection {
    * @param skipped voters that are not running or cannot win, so the others do not wait for them.
    */
   campaignInTurn(afterMs: number, skipped: readonly MemberId[] = []): void {
-    const { clock, node, localId, options } = this.#context;
+    const { node, localId, options, tasks } = this.#context;
     this.#timer?.cancel();
     const { voters, votersOutgoing } = node.status().config;
     const left = [...new Set([...voters, ...votersOutgoing])]
@@ -57,15 +57,11 @@ export class EarlyElection {
     const position = left.indexOf(localId);
     if (position < 0) return;
     const { term } = node;
-    this.#timer = clock.startTimer(afterMs + options.heartbeatMs * position, () => {
+    this.#timer = tasks.after(afterMs + options.heartbeatMs * position, () => {
       // A new term means that another candidate has started an election.
       if (node.lead !== noMember || node.role !== "follower" || node.term !== term) return;
       node.campaign();
       this.#context.schedule();
     });
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
   }
 }

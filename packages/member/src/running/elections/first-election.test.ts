@@ -33,7 +33,7 @@ function starting({ preVote = true, isCaughtUp = (): boolean => true } = {}, vot
     { campaignInTurn: (afterMs) => void actions.push(`campaign after ${afterMs}`) },
   );
   election.start();
-  return { clock, actions, active, node, election };
+  return { clock, actions, active, node, election, tasks: context.tasks };
 }
 
 describe("first election", () => {
@@ -87,11 +87,11 @@ describe("first election", () => {
 
   test("a starting member requests no votes before it has applied all committed entries, or after it was stopped", async () => {
     let caughtUp = false;
-    const { clock, actions, active, election } = starting({ isCaughtUp: () => caughtUp });
+    const { clock, actions, active, tasks } = starting({ isCaughtUp: () => caughtUp });
     active.add(second);
     await clock.advance(200);
     expect(actions).toEqual([]);
-    election.stop();
+    tasks.stop();
     caughtUp = true;
     await clock.advance(200);
     expect(actions).toEqual([]);

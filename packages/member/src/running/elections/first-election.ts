@@ -1,4 +1,4 @@
-import { hexId, type MemberId, noMember, type Timer } from "@quorate/base";
+import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import type { EarlyElection } from "./early-election.ts";
 import { electionTicks, isOnlyVoter } from "../raft-config.ts";
@@ -36,7 +36,6 @@ export class FirstElection {
   readonly #elections: Pick<EarlyElection, "campaignInTurn">;
   #startedMs = 0;
   #isOnlyVoterChecked = false;
-  #timer: Timer | undefined;
 
   constructor(context: MemberContext, loop: FirstElectionLoop, elections: Pick<EarlyElection, "campaignInTurn">) {
     this.#context = context;
@@ -61,13 +60,9 @@ export class FirstElection {
     if (isFast && isOnlyVoter(membership, localId)) node.campaign();
   }
 
-  stop(): void {
-    this.#timer?.cancel();
-  }
-
   #checkLater(): void {
-    const { clock, options } = this.#context;
-    this.#timer = clock.startTimer(Math.min(options.heartbeatMs / 2, checkIntervalMsMax), () => this.#check());
+    const { options, tasks } = this.#context;
+    tasks.after(Math.min(options.heartbeatMs / 2, checkIntervalMsMax), () => this.#check());
   }
 
   #check(): void {

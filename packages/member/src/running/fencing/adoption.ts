@@ -3,7 +3,7 @@
  * joins that way. The member may have voted with its first disk, so it needs a vote floor, as a copy does. The floor
  * comes from a member with a quorum, or from the other voters.
  */
-import { hexId, type MemberId, noMember } from "@quorate/base";
+import { hexId, type Job, type MemberId, noMember } from "@quorate/base";
 import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
 import type { Floor } from "../../data-dir/identity-file.ts";
 import type { CoreContext } from "../core-context.ts";
@@ -29,17 +29,18 @@ export class Adoption {
   readonly #handshakes: Handshakes;
   readonly #own: OwnHandshake;
   readonly #fence: OwnFence;
-  #isAsking = false;
+  readonly #job: Job;
 
   constructor(context: CoreContext, handshakes: Handshakes, own: OwnHandshake, fence: OwnFence) {
     this.#context = context;
     this.#handshakes = handshakes;
     this.#own = own;
     this.#fence = fence;
+    this.#job = context.tasks.job();
   }
 
   review(): void {
-    if (this.#isAsking || this.#context.storage.identity.record.loss?.isFenced !== true) return;
+    if (!this.#job.isDue() || this.#context.storage.identity.record.loss?.isFenced !== true) return;
     const own = this.#own.for();
     if (!isEmpty(own)) return;
     const peers = this.#handshakes.all().filter(({ isReachable, conflict }) => isReachable && !conflict?.forkedAt);
@@ -47,11 +48,7 @@ export class Adoption {
       ({ handshake }) => handshake?.lead !== noMember && handshake?.about?.isPublished === false,
     );
     const helper = helpers.find(({ id, handshake }) => handshake?.lead === id) ?? helpers[0];
-    if (helper !== undefined) {
-      this.#isAsking = true;
-      this.#ask(helper, own).catch((error: unknown) => this.#context.fail(error));
-      return;
-    }
+    if (helper !== undefined) return this.#job.run(() => this.#ask(helper, own));
     // Without a leader, the reports of the other voters can confirm that this member has never published.
     const reports = new CopyWait(own.id, 0n);
     for (const { handshake } of peers)
@@ -66,7 +63,6 @@ export class Adoption {
     const request = { clusterId: own.clusterId, id: own.id };
     const result = await machines.ask(this.#handshakes.urlsOf(id), "newDisk", request, { workMs });
     const floor = result.kind === "answer" ? result.value.floor : undefined;
-    this.#isAsking = false;
     if (floor === undefined || !this.#handshakes.isRunning) return;
     this.#adopt(floor, `member ${hexId(id)} has a quorum, and confirms that this member has never published`);
   }

@@ -13,6 +13,7 @@
  * The price is a request to each peer twice a second. And a member that really was removed exits later, because it
  * first waits for these answers.
  */
+import type { Job } from "@quorate/base";
 import { holdsClientWrite } from "../../data-dir/client-entries.ts";
 import { memberIdFor } from "../../records/ids.ts";
 import type { CoreContext } from "../core-context.ts";
@@ -25,13 +26,14 @@ export class RejoinWatch {
   readonly #handshakes: Handshakes;
   readonly #onWrongId: (urls: readonly string[]) => void;
   readonly #isInitialMember: boolean;
-  #askAtMs = 0;
+  readonly #job: Job;
   #isAbsent = false;
 
   constructor(context: CoreContext, handshakes: Handshakes, onWrongId: (urls: readonly string[]) => void) {
     this.#context = context;
     this.#handshakes = handshakes;
     this.#onWrongId = onWrongId;
+    this.#job = context.tasks.job();
     const { advertisePeerUrls, initialClusterToken } = context.options;
     this.#isInitialMember = context.localId === memberIdFor(advertisePeerUrls, initialClusterToken);
   }
@@ -49,19 +51,16 @@ export class RejoinWatch {
   }
 
   onTick(): void {
-    const { clock } = this.#context;
-    if (!this.#isWatching || clock.nowMs() < this.#askAtMs) return;
-    this.#askAtMs = Number.POSITIVE_INFINITY;
-    this.#ask().catch((error: unknown) => this.#context.fail(error));
+    if (this.#isWatching) this.#job.run(() => this.#ask());
   }
 
-  async #ask(): Promise<void> {
-    const { clock, clusterId, localId, machines, options } = this.#context;
+  /** @returns the pause before the next round. */
+  async #ask(): Promise<number> {
+    const { clusterId, localId, machines, options } = this.#context;
     const others = [...options.initialCluster].filter(([name]) => name !== options.name);
     const joiner = { name: options.name, peerUrls: options.advertisePeerUrls };
     const answers = await Promise.all(others.map(([, urls]) => machines.ask(urls, "find", joiner)));
     const findings = answers.map((answer) => (answer.kind === "answer" ? answer.value : undefined));
-    this.#askAtMs = clock.nowMs() + pauseMs;
     const states = findings.flatMap((finding) => finding?.state ?? []);
     this.#isAbsent =
       states.length === 0
@@ -73,5 +72,6 @@ export class RejoinWatch {
     });
     const urls = others[at]?.[1];
     if (urls !== undefined && this.#isWatching) this.#onWrongId(urls);
+    return pauseMs;
   }
 }

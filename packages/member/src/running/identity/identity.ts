@@ -282,7 +282,7 @@ export class Identity {
   /** Call this at the start, and whenever entries were applied. */
   onApplied(index: LogIndex): void {
     if (this.#phase !== "applying" || index < this.#startCommit) return;
-    const { clock, options } = this.#context;
+    const { options, tasks } = this.#context;
     this.#phase = "asking";
     this.#handshakes.isRunning = true;
     this.branches.isRunning = true;
@@ -290,7 +290,7 @@ export class Identity {
     this.#fence.start();
     for (const id of this.#handshakes.urls.keys()) this.#handshakes.want(id);
     for (const urls of this.#lostDisk.witnesses) this.#askWitness(urls);
-    this.#timer = clock.startTimer(options.electionMs, () => this.#run());
+    this.#timer = tasks.after(options.electionMs, () => this.#run());
     this.#onProgress();
   }
 
@@ -404,7 +404,6 @@ export class Identity {
     this.#phase = "stopped";
     this.#handshakes.isRunning = false;
     this.branches.isRunning = false;
-    this.#timer?.cancel();
     this.#onApplied();
   }
 }

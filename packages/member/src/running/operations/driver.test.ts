@@ -46,7 +46,7 @@ describe("when a leader decides", () => {
     ["has applied no entry of its term", ({ node }) => (node.term = 3)],
     ["transfers the leadership", ({ node }) => (node.isTransferring = true)],
     ["was removed", (leader) => removeOutside(leader, "m1")],
-    ["has stopped", ({ driver }) => driver.stop()],
+    ["has stopped", ({ context }) => context.serviceTasks.stop()],
   ])("a member that %s takes no step", async (_what, change) => {
     const leader = new ScriptedLeader("- - -");
     leader.begin(swap);
@@ -398,7 +398,7 @@ describe("members of etcd", () => {
     const members = [following("- - -", false), following("-? - -"), ...[0, 1, 2, 3].map(() => following())];
     members[2]?.peer("m2", { program: "quorate" });
     members[3]?.peer("m2", { program: "unknown" });
-    members[4]?.driver.stop();
+    members[4]?.context.serviceTasks.stop();
     Object.assign(members[5]?.context ?? {}, { lead: noMember });
     members[5]?.peer("", { program: "etcd" });
     for (const member of members) await member.tick();

@@ -62,7 +62,6 @@ export class OperationDriver {
   /** Whether the driver has just appended an entry. It then takes the next step as soon as that entry is applied. */
   #isAppending = false;
   #nextClaimMs = 0;
-  #isStopped = false;
 
   constructor(
     context: MemberContext,
@@ -78,14 +77,10 @@ export class OperationDriver {
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
   }
 
-  stop(): void {
-    this.#isStopped = true;
-  }
-
   /** Whether this member leads, and knows enough for a decision. */
   get mayDecide(): boolean {
     const { clock, link, membership, node, options } = this.#context;
-    if (this.#isStopped || !this.#log.isSettled) return false;
+    if (this.#context.serviceTasks.isStopped || !this.#log.isSettled) return false;
     if (this.#led.term !== node.term) this.#led = { term: node.term, sinceMs: clock.nowMs() };
     if (clock.nowMs() - this.#led.sinceMs >= meetingHeartbeats * options.heartbeatMs) return true;
     return membership.list().every(({ id }) => link.activeSince(id) === 0 || this.#readiness.isHealthy(id));
@@ -125,7 +120,13 @@ export class OperationDriver {
   #claimLeadership(operation: Operation | undefined): void {
     const { clock, identity, lead, localId, membership, node, options } = this.#context;
     this.#isAppending = false;
-    if (operation === undefined || lead === noMember || clock.nowMs() < this.#nextClaimMs || this.#isStopped) return;
+    if (
+      operation === undefined ||
+      lead === noMember ||
+      clock.nowMs() < this.#nextClaimMs ||
+      this.#context.serviceTasks.isStopped
+    )
+      return;
     if (identity.peer(lead).standing === "unknown" || supports(this.#context, lead, "operations")) return;
     if (membership.get(localId)?.isLearner !== false) return;
     this.#nextClaimMs = clock.nowMs() + 3 * options.electionMs;

@@ -19,7 +19,7 @@ import {
   type Operation,
   type Plan,
 } from "@quorate/api";
-import { AbortError, fromHex, noMember, type Signal, toHex } from "@quorate/base";
+import { AbortError, fromHex, noMember, type Signal, sleepOn, toHex } from "@quorate/base";
 import type { ForwardedAnswer, OperationCall } from "../../peer-rpc/questions.ts";
 import { allOperations, findOperation, runningOperation, storedOperations } from "../../records/operation-store.ts";
 import type { MemberContext } from "../context.ts";
@@ -220,7 +220,7 @@ export class MemberOperations {
   }
 
   async #pause(ms: number, signal: Signal | undefined): Promise<void> {
-    await new Promise<void>((resolve) => this.#context.clock.startTimer(ms, resolve));
+    await sleepOn(this.#context.clock, ms);
     if (!this.#requests.isServing) throw new KvError("stopped");
     if (signal?.aborted === true) throw new AbortError("the request was cancelled");
   }

@@ -1,6 +1,6 @@
 /** The waits of an operation that need answers of other members. */
 import { isAddition, type MemberEdit } from "@quorate/api";
-import type { MemberId, Term } from "@quorate/base";
+import type { Job, MemberId, Term } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 import { announceRemoval } from "../membership/3-proposal/removal-notice.ts";
 import { probe, type Probe } from "../membership/facts/address-probe.ts";
@@ -28,7 +28,7 @@ export class StepChecks {
   readonly #context: MemberContext;
   readonly #readiness: Readiness;
   readonly #onAnswers: () => void;
-  #isAsking = false;
+  readonly #job: Job;
   /** The results of the last probes. They are valid only while `onAnswers` runs. */
   #answers: ReadonlyMap<MemberId, Probe> | undefined;
   #lastObstacle: StepObstacle = asking;
@@ -40,6 +40,7 @@ export class StepChecks {
     this.#context = context;
     this.#readiness = readiness;
     this.#onAnswers = onAnswers;
+    this.#job = context.tasks.job();
   }
 
   /**
@@ -51,7 +52,7 @@ export class StepChecks {
     const obstacle = obstacles.find(({ isProgress }) => !isProgress) ?? obstacles[0];
     if (this.#answers !== undefined) this.#lastObstacle = obstacle ?? asking;
     if (obstacle !== undefined || this.#answers !== undefined) return obstacle;
-    this.#ask(learners.map(({ id }) => id));
+    this.#job.run(() => this.#ask(learners.map(({ id }) => id)));
     return this.#lastObstacle;
   }
 
@@ -66,21 +67,15 @@ export class StepChecks {
     return { text: `${edit.member} ${why.text}${at}`, isProgress: why.kind === "catching-up" };
   }
 
-  #ask(learners: readonly MemberId[]): void {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
+  async #ask(learners: readonly MemberId[]): Promise<void> {
     const { localId, membership } = this.#context;
     const asked = membership
       .list()
       .filter(({ id }) => id !== localId && (learners.includes(id) || this.#readiness.isHealthy(id)));
-    Promise.all(asked.map(async ({ id, peerUrls }) => [id, await probe(this.#context, id, peerUrls)] as const))
-      .then((answers) => {
-        this.#isAsking = false;
-        this.#answers = new Map(answers);
-        this.#onAnswers();
-        this.#answers = undefined;
-      })
-      .catch((error: unknown) => this.#context.fail(error));
+    const probes = asked.map(async ({ id, peerUrls }) => [id, await probe(this.#context, id, peerUrls)] as const);
+    this.#answers = new Map(await Promise.all(probes));
+    this.#onAnswers();
+    this.#answers = undefined;
   }
 
   /** Tells whether the members that the next entry removes have drained their clients. Otherwise asks them to. */

@@ -12,7 +12,8 @@ export class VoteWait {
   readonly #context: MemberContext;
   readonly #policy: Pick<Policy, "areVotesSettled">;
   #phase: RunPhase;
-  #isStopped = false;
+  /** Whether `beforeStop` has stopped waiting. */
+  #hasEnded = false;
 
   constructor(context: MemberContext, policy: Pick<Policy, "areVotesSettled">) {
     this.#context = context;
@@ -21,8 +22,8 @@ export class VoteWait {
     this.#phase = context.storage.remotes.length > 0 ? "new" : "restarted";
   }
 
-  stop(): void {
-    this.#isStopped = true;
+  get #isOver(): boolean {
+    return this.#hasEnded || this.#context.serviceTasks.isStopped;
   }
 
   /**
@@ -34,7 +35,7 @@ export class VoteWait {
     const mayGetVote = isSpare(storage.stateMachine, localId) || membership.halfOf(localId) === "incoming";
     if (options.reserve !== "spare" || !mayGetVote) return;
     await this.#askWhile(() => true);
-    if (this.#isStopped) await new Promise<never>(() => undefined);
+    if (this.#isOver) await new Promise<never>(() => undefined);
   }
 
   /**
@@ -68,12 +69,12 @@ export class VoteWait {
         .finally(() => timer.cancel())
         .then(resolve, reject);
     });
-    this.stop();
+    this.#hasEnded = true;
   }
 
   async #askWhile(isUseful: () => boolean): Promise<void> {
     const { clock, options } = this.#context;
-    while (!this.#isStopped && isUseful() && !(await this.#areSettled())) await sleepOn(clock, options.heartbeatMs);
+    while (!this.#isOver && isUseful() && !(await this.#areSettled())) await sleepOn(clock, options.heartbeatMs);
   }
 
   async #areSettled(): Promise<boolean> {

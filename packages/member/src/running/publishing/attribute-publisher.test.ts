@@ -15,16 +15,10 @@ test("a member whose attributes are refused at once publishes them again after a
     membership: { clusterVersion: "3.6.0", get: () => self, list: () => [self] },
   });
   const requests = {
-    proposeWithExtension: (
-      _kind: number,
-      _body: Uint8Array,
-      _own: unknown,
-      waiter: { fail(error: Error): void; settle(outcome: never): void },
-    ) => {
+    proposeWithExtension: async () => {
       proposals += 1;
       // Without a pause, the test would never reach the last refusal.
-      if (proposals < 1_000) waiter.fail(new KvError("tooManyRequests"));
-      else waiter.settle({} as never);
+      if (proposals < 1_000) throw new KvError("tooManyRequests");
     },
     proposeV2: () => undefined,
   };
@@ -40,7 +34,7 @@ test("a member whose attributes are refused at once publishes them again after a
   expect(publisher.isPublished).toBe(false);
   await clock.advance(200_000);
   expect(publisher.isPublished).toBe(true);
-  publisher.stop();
+  context.serviceTasks.stop();
 });
 
 test.each([
@@ -55,6 +49,7 @@ test.each([
     const members = [1n, 2n].map((id) => ({ id, name: "", peerUrls: [], clientUrls: [], isLearner: false }));
     const context = partialContext({
       clock,
+      clusterId: 1n,
       options: { name: "a", advertiseClientUrls: [], serverVersion: "3.6.0" },
       membership: { clusterVersion, get: () => members[0], list: () => members },
       directory: { versions: async () => ({ kind: "closed" }) } as unknown as MemberContext["directory"],
@@ -65,7 +60,7 @@ test.each([
     }));
     publisher.start();
     await clock.advance(100);
-    publisher.stop();
+    context.serviceTasks.stop();
     expect([requests.proposeV2.mock.calls.length, requests.proposeWithExtension.mock.calls.length]).toEqual(
       form === "v2" ? [1, 0] : [0, 1],
     );

@@ -18,7 +18,6 @@ export class AttributePublisher {
   readonly #extensionChange: () => ExtensionChange;
   readonly #prepare: () => Promise<void>;
   #isPublished = false;
-  #stopped = false;
   #onPublished: (() => void)[] = [];
 
   /** @param prepare runs before each attempt, when there is a leader. */
@@ -40,10 +39,6 @@ export class AttributePublisher {
     this.#publish().catch((error: unknown) => this.#warn("failed to publish", error));
   }
 
-  stop(): void {
-    this.#stopped = true;
-  }
-
   get isPublished(): boolean {
     return this.#isPublished;
   }
@@ -59,7 +54,7 @@ export class AttributePublisher {
 
   async #publish(): Promise<void> {
     const { options, localId, logger, clusterId, requestTimeoutMs } = this.#context;
-    while (!this.#stopped) {
+    while (!this.#context.serviceTasks.isStopped) {
       try {
         await this.#publishOnce();
         this.#isPublished = true;
@@ -72,7 +67,7 @@ export class AttributePublisher {
         });
         return;
       } catch (error) {
-        if (this.#stopped || (error instanceof KvError && error.code === "stopped")) return;
+        if (this.#context.serviceTasks.isStopped || (error instanceof KvError && error.code === "stopped")) return;
         this.#warn("the cluster has not recorded this member's name and client URLs yet; retrying", error);
         await sleepOn(this.#context.clock, retryMs);
       }
@@ -86,27 +81,22 @@ export class AttributePublisher {
     await this.#whenJoined();
     await this.#prepare();
     const isV2 = await this.#needsV2Requests();
-    await new Promise((settle, fail) => {
-      if (isV2) {
-        const urls = options.advertiseClientUrls.map(goString).join(",");
-        const val = `{"name":${goString(options.name)},"clientURLs":[${urls}]}`;
-        this.#requests.proposeV2(`/0/members/${hexId(localId)}/attributes`, val, { settle, fail });
-        return;
-      }
-      const body = membershippb.encodeClusterMemberAttrSetRequest({
-        memberId: localId,
-        memberAttributes: { name: options.name, clientUrls: [...options.advertiseClientUrls] },
-      });
-      this.#requests.proposeWithExtension(RequestKind.clusterMemberAttrSet, body, this.#extensionChange(), {
-        settle,
-        fail,
-      });
+    if (isV2) {
+      const urls = options.advertiseClientUrls.map(goString).join(",");
+      const val = `{"name":${goString(options.name)},"clientURLs":[${urls}]}`;
+      await this.#requests.proposeV2(`/0/members/${hexId(localId)}/attributes`, val);
+      return;
+    }
+    const body = membershippb.encodeClusterMemberAttrSetRequest({
+      memberId: localId,
+      memberAttributes: { name: options.name, clientUrls: [...options.advertiseClientUrls] },
     });
+    await this.#requests.proposeWithExtension(RequestKind.clusterMemberAttrSet, body, this.#extensionChange());
   }
 
   /** Waits until the entry that adds this member is applied here. Then the cluster version is known too. */
   async #whenJoined(): Promise<void> {
-    while (!this.#stopped && this.#context.membership.get(this.#context.localId) === undefined) {
+    while (!this.#context.serviceTasks.isStopped && this.#context.membership.get(this.#context.localId) === undefined) {
       await sleepOn(this.#context.clock, joinPollMs);
     }
   }

@@ -1,4 +1,4 @@
-import { hexId } from "@quorate/base";
+import { hexId, type Job } from "@quorate/base";
 import type { ExtensionChange, ExtensionRow } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { diskRows, publishedDisk, supersedes } from "../../data-dir/identity-file.ts";
@@ -18,11 +18,12 @@ export class ExtensionStateKeeper {
   readonly #requests: Pick<Requests, "proposeExtension">;
   #profile: ExtensionRow;
   #nextProfileMs = 0;
-  #isProposing = false;
+  readonly #job: Job;
 
   constructor(context: MemberContext, requests: Pick<Requests, "proposeExtension">) {
     this.#context = context;
     this.#requests = requests;
+    this.#job = context.tasks.job();
     this.#profile = profileRow(context.localId, context.options);
   }
 
@@ -46,22 +47,15 @@ export class ExtensionStateKeeper {
     const { disk } = storage.identity.record;
     const isNewCopy = supersedes(disk, publishedDisk(storage.stateMachine, localId) ?? disk);
     const isComplete = !extension.wantsCopy && !isNewCopy && extension.get(this.#profile.key) === this.#profile.value;
-    if (this.#isProposing || (isComplete && extension.askers.size === 0) || membership.get(localId) === undefined)
-      return;
-    const askers = [...extension.askers];
-    extension.askers.clear();
-    const { rows, copyFor } = this.extensionChange();
-    this.#isProposing = true;
-    this.#requests
-      .proposeExtension(askers.length > 0 ? [...extension.rows(), ...rows] : rows, { copyFor })
-      .catch(() => {
+    if ((isComplete && extension.askers.size === 0) || membership.get(localId) === undefined) return;
+    this.#job.run(() => {
+      const askers = [...extension.askers];
+      extension.askers.clear();
+      const { rows, copyFor } = this.extensionChange();
+      const all = askers.length > 0 ? [...extension.rows(), ...rows] : rows;
+      return this.#requests.proposeExtension(all, { copyFor }).catch(() => {
         for (const asker of askers) extension.askers.add(asker);
-      })
-      .then(
-        () => {
-          this.#isProposing = false;
-        },
-        (error: unknown) => this.#context.fail(error),
-      );
+      });
+    });
   }
 }

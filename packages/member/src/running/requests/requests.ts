@@ -13,6 +13,7 @@ import {
 } from "@quorate/state";
 import { recordBytesMax } from "@quorate/wal";
 import type { MemberContext } from "../context.ts";
+import type { Proposer } from "./author.ts";
 import type { WriteCaller } from "./caller.ts";
 import { FeatureCheck } from "./feature-check.ts";
 import { neededFeature } from "../../records/features.ts";
@@ -78,6 +79,15 @@ export class Requests {
       .catch((error: unknown) => (error instanceof KvError ? waiter.fail(error) : this.#context.fail(error)));
   }
 
+  /** The same as a promise. Rejects with `KvError` if the request is refused, also when it is applied. */
+  whenProposed(kind: number, body: Uint8Array, who: Proposer): Promise<ApplyResult> {
+    return new Promise((resolve, fail) => {
+      const settle = (outcome: ApplyResult): void =>
+        outcome.kind === "refused" ? fail(new KvError(outcome.code)) : resolve(outcome);
+      this.propose(kind, body, { settle, fail, author: who.author, caller: who.caller }, who);
+    });
+  }
+
   #queue(kind: number, body: Uint8Array, waiter: Waiter<ApplyResult>, who: ExtensionRequester, onlyTerm: Term): void {
     if (!this.isServing) return waiter.fail(unproposed("stopped"));
     const { ids, node, options } = this.#context;
@@ -103,14 +113,20 @@ export class Requests {
     this.#context.schedule();
   }
 
-  /** Proposes a request of this member, with a change of the state that etcd does not have in the same entry. */
-  proposeWithExtension(kind: number, body: Uint8Array, change: ExtensionChange, waiter: Waiter<ApplyResult>): void {
-    if (!this.isServing) return waiter.fail(new KvError("stopped"));
-    const { ids } = this.#context;
-    const serial = ids.nextSerial();
-    const data = encodeRaftRequest(kind, body, { origin: ids.origin, serial, ...anonymous });
-    this.proposals.queue(serial, withExtensionChange(data, encodeExtensionChange(change)), waiter);
-    this.#context.schedule();
+  /**
+   * Proposes a request of this member, with a change of the state that etcd does not have in the same entry. Resolves
+   * when it is applied here.
+   */
+  proposeWithExtension(kind: number, body: Uint8Array, change: ExtensionChange, caller?: WriteCaller): Promise<void> {
+    return new Promise((resolve, fail) => {
+      if (!this.isServing) return fail(new KvError("stopped"));
+      const { ids } = this.#context;
+      const serial = ids.nextSerial();
+      const data = encodeRaftRequest(kind, body, { origin: ids.origin, serial, ...anonymous });
+      const waiter = { settle: () => resolve(), fail, caller };
+      this.proposals.queue(serial, withExtensionChange(data, encodeExtensionChange(change)), waiter);
+      this.#context.schedule();
+    });
   }
 
   /** Revokes a lease whose time is over, while this member leads in `term`. The entry shows that no client has asked. */
@@ -127,13 +143,7 @@ export class Requests {
   /** Resolves when the rows are applied here. */
   proposeExtension(rows: readonly ExtensionRow[], { copyFor, caller }: ExtensionOptions = {}): Promise<void> {
     const change = copyFor === undefined ? { rows } : { rows, copyFor };
-    return new Promise((resolve, reject) => {
-      this.proposeWithExtension(RequestKind.range, emptyBytes, change, {
-        settle: () => resolve(),
-        fail: reject,
-        caller,
-      });
-    });
+    return this.proposeWithExtension(RequestKind.range, emptyBytes, change, caller);
   }
 
   /** Returns the data of an entry that only sets rows. Nobody waits for its outcome. */
@@ -146,13 +156,15 @@ export class Requests {
     );
   }
 
-  /** Proposes a change in the format of etcd 3.4: a value at a path of the v2 store. */
-  proposeV2(path: string, val: string, waiter: Waiter<ApplyResult>): void {
-    const { ids } = this.#context;
-    const serial = ids.nextSerial();
-    const request = { ...newRequest(), id: toRequestId(ids.whole(serial)), method: "PUT", path, val };
-    this.proposals.queue(serial, encodeRequest(request), waiter);
-    this.#context.schedule();
+  /** Proposes a change in the format of etcd 3.4: a value at a path of the v2 store. Resolves when it is applied here. */
+  proposeV2(path: string, val: string): Promise<void> {
+    return new Promise((resolve, fail) => {
+      const { ids } = this.#context;
+      const serial = ids.nextSerial();
+      const request = { ...newRequest(), id: toRequestId(ids.whole(serial)), method: "PUT", path, val };
+      this.proposals.queue(serial, encodeRequest(request), { settle: () => resolve(), fail });
+      this.#context.schedule();
+    });
   }
 
   #refuse(waiter: Waiter<ApplyResult>, code: KvErrorCode): void {

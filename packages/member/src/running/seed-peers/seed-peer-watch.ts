@@ -2,7 +2,7 @@
  * A member with `quorate start` keeps asking its seed peers, because its stored members may be out of date.
  * It learns where they have moved, or that the cluster has gone on without it.
  */
-import { hexId, isLoopbackUrl, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, isLoopbackUrl, type Job, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import { isUnlistedLoopback, loopbackAdvice } from "../../peer-rpc/reach.ts";
 import { type At, callersMax } from "../../peer-rpc/reports.ts";
 import { askReport } from "../../peer-rpc/survey.ts";
@@ -28,6 +28,8 @@ export class SeedPeerWatch {
   #callers: readonly string[] = [];
   /** For each seed peer, the peer URLs of the member that has last answered there. */
   #answering: Map<string, readonly string[]> = new Map();
+  readonly #job: Job;
+  /** When the last round has ended. The pause after it depends on whether there is a leader now. */
   #sinceMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -40,6 +42,7 @@ export class SeedPeerWatch {
     this.#peers = peers;
     this.#addresses = addresses;
     this.#onStop = onStop;
+    this.#job = context.tasks.job();
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
     context.identity.setSeedPeers([]);
     addresses.list(context.options.name, context.options.advertisePeerUrls);
@@ -58,8 +61,7 @@ export class SeedPeerWatch {
     const { clock, options } = this.#context;
     this.#listMoves();
     if (clock.nowMs() - this.#sinceMs < (this.#isLed ? calmMs : options.electionMs)) return;
-    this.#sinceMs = Number.POSITIVE_INFINITY;
-    this.#ask().catch((error: unknown) => this.#context.fail(error));
+    this.#job.run(() => this.#ask());
   }
 
   async #ask(): Promise<void> {

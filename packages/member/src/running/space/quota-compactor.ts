@@ -1,5 +1,5 @@
 import { encodeCompactionRequest, KvError } from "@quorate/api";
-import { budgets, RepeatFilter, TurnBudget } from "@quorate/base";
+import { budgets, type Job, RepeatFilter, TurnBudget } from "@quorate/base";
 import { decodeKeyValue, mainOf, revisionBound } from "@quorate/mvcc";
 import { anonymous, RequestKind } from "@quorate/state";
 import { rowsOf } from "../../data-dir/database.ts";
@@ -32,7 +32,7 @@ export class QuotaCompactor {
   readonly #resource: SpaceResource;
   readonly #margin: number;
   readonly #repeats: RepeatFilter;
-  #isBusy = false;
+  readonly #job: Job;
   /** The last search that found too little. The next one waits for growth, or until its revisions are no longer recent. */
   #rest: { readonly atMs: number; readonly revision: number; readonly inUseBytes: number } | undefined;
   #oldUpTo = 0;
@@ -42,6 +42,7 @@ export class QuotaCompactor {
     this.#margin = marginBytes(resource.bytesMax);
     this.#context = context;
     this.#requests = requests;
+    this.#job = context.tasks.job();
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
   }
 
@@ -68,15 +69,13 @@ export class QuotaCompactor {
 
   onTick(): void {
     if (this.#rest !== undefined && !this.#isShort) this.#rest = undefined;
-    if (this.#isBusy || !this.#isNeeded || this.#isResting()) return;
-    this.#isBusy = true;
-    this.#compact()
-      .finally(() => {
-        this.#isBusy = false;
-      })
-      .catch((error: unknown) => {
-        if (!(error instanceof KvError)) this.#context.fail(error);
-      });
+    if (!this.#job.isDue() || !this.#isNeeded || this.#isResting()) return;
+    this.#job.run(() =>
+      this.#compact().catch((error: unknown) => {
+        // Without a quorum, the next run tries again.
+        if (!(error instanceof KvError)) throw error;
+      }),
+    );
   }
 
   #isResting(): boolean {

@@ -1,5 +1,5 @@
 import { AlarmAction, AlarmType, encodeAlarmRequest, KvError, nameOrId } from "@quorate/api";
-import { errorText, freeSpaceOf, InvariantError, RepeatFilter } from "@quorate/base";
+import { errorText, freeSpaceOf, InvariantError, type Job, RepeatFilter } from "@quorate/base";
 import { anonymous, type MemberRecord, RequestKind } from "@quorate/state";
 import type { SpaceReport } from "../../peer-rpc/questions.ts";
 import type { MemberPorts } from "../../options.ts";
@@ -33,10 +33,10 @@ const restMs = { succeeded: 10_000, failed: 10 * 60_000 } as const;
 export class SpaceKeeper {
   readonly #context: MemberContext;
   readonly #ports: Pick<MemberPorts, "disk" | "random">;
-  readonly #requests: Pick<Requests, "propose" | "whenLinearizable">;
+  readonly #requests: Pick<Requests, "propose" | "whenProposed" | "whenLinearizable">;
   readonly #repeats: RepeatFilter;
   readonly #compactors: readonly QuotaCompactor[];
-  #nextLookMs = 0;
+  readonly #job: Job;
   #restsUntilMs = 0;
   #isBusy = false;
   #lastSizeBytes = 0;
@@ -44,11 +44,12 @@ export class SpaceKeeper {
   constructor(
     context: MemberContext,
     ports: Pick<MemberPorts, "disk" | "random">,
-    requests: Pick<Requests, "propose" | "whenLinearizable">,
+    requests: Pick<Requests, "propose" | "whenProposed" | "whenLinearizable">,
   ) {
     this.#context = context;
     this.#ports = ports;
     this.#requests = requests;
+    this.#job = context.tasks.job();
     this.#compactors = resourcesOf(context).map((resource) => new QuotaCompactor(context, requests, resource));
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
   }
@@ -79,19 +80,18 @@ export class SpaceKeeper {
   }
 
   onTick(): void {
-    const { clock, options } = this.#context;
     for (const compactor of this.#compactors) compactor.onTick();
     this.#protectDisk();
-    if (options.autoDefrag !== true || clock.nowMs() < this.#nextLookMs) return;
-    this.#nextLookMs = Number.POSITIVE_INFINITY;
-    this.#look()
-      .finally(() => {
-        this.#nextLookMs = clock.nowMs() + lookMs + this.#ports.random.below(lookMs);
-      })
-      .catch((error: unknown) => {
+    if (this.#context.options.autoDefrag !== true) return;
+    this.#job.run(async () => {
+      try {
+        await this.#look();
+      } catch (error) {
         // Without a quorum, the next look tries again.
-        if (!(error instanceof KvError)) this.#context.fail(error);
-      });
+        if (!(error instanceof KvError)) throw error;
+      }
+      return lookMs + this.#ports.random.below(lookMs);
+    });
   }
 
   /** The quota does not limit the space that snapshots hold, so the disk must. */
@@ -181,7 +181,7 @@ export class SpaceKeeper {
     const alarms = storage.stateMachine.alarms.list(AlarmType.NOSPACE);
     for (const alarm of alarms) {
       const body = encodeAlarmRequest({ ...alarm, action: AlarmAction.DEACTIVATE });
-      await new Promise((settle, fail) => this.#requests.propose(RequestKind.alarm, body, { settle, fail }, anonymous));
+      await this.#requests.whenProposed(RequestKind.alarm, body, anonymous);
     }
     if (alarms.length > 0) logger.log("info", "ended the alarm NOSPACE, because all members have free space");
   }

@@ -1,5 +1,5 @@
 /** The limits and the pace of the watch. The stories test its decisions. */
-import { silentLogger } from "@quorate/base";
+import { silentLogger, TaskGroup } from "@quorate/base";
 import { expect, test } from "vitest";
 import type { Handshake } from "../../peer-rpc/handshake.ts";
 import { aheadHandshake, recoveredHandshake } from "../../testing/handshakes.ts";
@@ -15,14 +15,17 @@ function watchOf(own: Handshake) {
     world.askedAtMs.push(world.nowMs);
     return { kind: "refused", why: "connection refused" };
   };
+  const clock = { nowMs: () => world.nowMs };
+  const fail = (error: unknown) => expect.unreachable(String(error));
   const context = {
-    clock: { nowMs: () => world.nowMs },
+    clock,
+    tasks: new TaskGroup(clock, fail),
     options: { electionMs: 1000, advertisePeerUrls: own.peerUrls },
     logger: silentLogger,
     storage: { identity: { record: {}, save: async () => undefined } },
     membership: { list: () => [] },
     machines: { ask },
-    fail: (error: unknown) => expect.unreachable(String(error)),
+    fail,
   };
   const watch = new BranchWatch(context, { runId: own.runId, for: () => own, onMet: () => undefined }, {});
   watch.isRunning = true;

@@ -9,7 +9,7 @@
  *
  * A member passes the handshakes of another branch on to its own members, because they may not reach that branch.
  */
-import { invariant, noMember, RepeatFilter } from "@quorate/base";
+import { invariant, type Job, noMember, RepeatFilter } from "@quorate/base";
 import { byNewestLog, type Handshake } from "../../peer-rpc/handshake.ts";
 import { type DivergedMember, divergedMemberSchema } from "../../peer-rpc/reports.ts";
 import type { DivergentWrites } from "../../peer-rpc/branch.ts";
@@ -75,8 +75,10 @@ export class BranchWatch {
    */
   readonly #diverged: Map<string, DivergedMember>;
   readonly #sightings: Map<string, Sighting> = new Map();
-  /** For each URL, when it is asked next. Infinity while it is being asked. */
-  readonly #dueMs: Map<string, number> = new Map();
+  /** One request at a time for each URL. */
+  readonly #job: Job<string>;
+  /** How often `hurry` was called. */
+  #hurries = 0;
   readonly #asked: Set<string> = new Set();
   readonly #repeats: RepeatFilter;
   #isAbstaining = false;
@@ -85,6 +87,7 @@ export class BranchWatch {
     this.#context = context;
     this.#own = own;
     this.#listener = listener;
+    this.#job = context.tasks.job();
     this.#repeats = new RepeatFilter(() => context.clock.nowMs(), warnMs);
     const stored = (context.storage.identity.record.opposites ?? []).flatMap(
       (json) => fromJson(divergedMemberSchema, json) ?? [],
@@ -189,7 +192,8 @@ export class BranchWatch {
 
   /** Makes the next tick ask all watched members again. */
   hurry(): void {
-    for (const [url, dueMs] of this.#dueMs) if (dueMs !== Number.POSITIVE_INFINITY) this.#dueMs.delete(url);
+    this.#hurries += 1;
+    this.#job.wake();
   }
 
   #branchPeerUrls(): string[] {
@@ -198,7 +202,7 @@ export class BranchWatch {
   }
 
   onTick(): void {
-    const { clock, logger, node } = this.#context;
+    const { logger, node } = this.#context;
     invariant(!this.isStopped || node.role !== "leader", "a member leads although it has stopped serving");
     for (const [address, { atMs }] of this.#sightings) if (!this.#isFresh(atMs)) this.#sightings.delete(address);
     // An operator cannot choose about a member that has gone before it has told its writes.
@@ -206,17 +210,16 @@ export class BranchWatch {
       if (divergentWrites === undefined && !this.isStopped && !this.#sightings.has(address)) this.#forget(address);
     if (this.isIdle) return this.#asked.clear();
     const urls = new Set([...this.diverged.flatMap(({ handshake }) => handshake.peerUrls), ...this.#branchPeerUrls()]);
-    const due = [...urls].filter((url) => clock.nowMs() >= (this.#dueMs.get(url) ?? 0));
-    for (const url of due) this.#ask(url).catch((error: unknown) => this.#context.fail(error));
+    for (const url of urls) this.#job.run(() => this.#ask(url), url);
     if (this.#repeats.hasPassed("choice") || ![...urls].every((url) => this.#asked.has(url))) return;
     const advice = this.choice;
     if (advice === undefined || !this.#repeats.passes("choice")) return;
     logger.log("error", "split brain: a choice between two branches of the cluster waits", { advice });
   }
 
-  async #ask(url: string): Promise<void> {
-    const { clock, machines, options } = this.#context;
-    this.#dueMs.set(url, Number.POSITIVE_INFINITY);
+  /** @returns the pause before the next request to this URL. */
+  async #ask(url: string): Promise<number> {
+    const { machines, options } = this.#context;
     const own = this.#own.for();
     const heard = [...this.#sightings].filter(
       ([address, one]) => this.#diverged.has(address) && this.#isFresh(one.directMs),
@@ -225,12 +228,14 @@ export class BranchWatch {
     const confirm = this.diverged.some(({ handshake }) => branchOutcomeOf(own, handshake) === "joins");
     const report = await askReport(machines, url, { confirm, against: own, met: passed.slice(0, passedMax) });
     const elections = this.isStopped || confirm || own.lead === noMember ? 1 : calmElections;
-    this.#dueMs.set(url, clock.nowMs() + elections * options.electionMs);
     this.#asked.add(url);
-    if (!this.isRunning) return;
+    if (!this.isRunning) return 0;
+    const hurries = this.#hurries;
     if (report.kind === "waiting" && report.condition === "empty") this.#forget(report.peerUrls.join());
     if (report.kind === "member") this.meet(report.handshake, report);
     else this.#review(this.#own.for());
+    // If the report has shown a new member of another branch, this URL is asked again like all others.
+    return this.#hurries === hurries ? elections * options.electionMs : 0;
   }
 
   #review(own: Handshake): void {

@@ -21,11 +21,10 @@ test("a leader that fails to set the cluster version tries again until it succee
     storage: { stateMachine: { downgrade: { targetVersion: "" } } },
   });
   const requests = {
-    propose: (_kind: number, _body: Uint8Array, waiter: { fail(error: Error): void; settle(outcome: never): void }) => {
+    whenProposed: async () => {
       proposals += 1;
-      if (proposals <= 3) return waiter.fail(new KvError("timeout"));
+      if (proposals <= 3) throw new KvError("timeout");
       membership.clusterVersion = "3.6.0";
-      waiter.settle({} as never);
     },
     proposeV2: () => undefined,
   };
@@ -33,7 +32,7 @@ test("a leader that fails to set the cluster version tries again until it succee
   monitor.start();
   await clock.advance(30_000);
   expect([proposals, membership.clusterVersion]).toEqual([4, "3.6.0"]);
-  monitor.stop();
+  context.serviceTasks.stop();
 });
 
 test("a leader asks for the versions of the members only while the cluster version can change", async () => {
@@ -63,7 +62,7 @@ test("a leader asks for the versions of the members only while the cluster versi
   downgrade.targetVersion = "";
   membership.clusterVersion = "3.5.0";
   expect(await questionsInRound()).toBe(1);
-  monitor.stop();
+  context.serviceTasks.stop();
 });
 
 test("a cluster rises to 3.7 when its last member has that version, and stays there when the members lose it", async () => {

@@ -1,5 +1,5 @@
 import { membershippb } from "@quorate/api";
-import { errorText, type Timer } from "@quorate/base";
+import { errorText, type Job } from "@quorate/base";
 import {
   anonymous,
   clusterVersionText,
@@ -28,29 +28,19 @@ function lowestOf(versions: readonly (SemanticVersion | undefined)[]): SemanticV
  */
 export class ClusterVersionMonitor {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "propose" | "proposeV2">;
-  #timer: Timer | undefined;
-  #isDeciding = false;
+  readonly #requests: Pick<Requests, "whenProposed" | "proposeV2">;
+  readonly #job: Job;
   /** The number of members that had published their client URLs when the last decision began. */
   #published = 0;
-  #stopped = false;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "propose" | "proposeV2">) {
+  constructor(context: MemberContext, requests: Pick<Requests, "whenProposed" | "proposeV2">) {
     this.#context = context;
     this.#requests = requests;
+    this.#job = context.serviceTasks.job();
   }
 
   start(): void {
-    if (this.#stopped) return;
-    this.#timer = this.#context.clock.startTimer(intervalMs, () => {
-      this.check();
-      this.start();
-    });
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#timer?.cancel();
+    this.#context.serviceTasks.every(intervalMs, () => this.check());
   }
 
   get #isLeader(): boolean {
@@ -59,24 +49,25 @@ export class ClusterVersionMonitor {
 
   /** Decides the cluster version now, unless another member leads or a decision is already running. */
   check(): void {
-    if (this.#stopped || this.#isDeciding || !this.#isLeader) return;
-    this.#isDeciding = true;
-    this.#published = this.#countPublished();
-    this.#decide()
-      .catch((error: unknown) => {
-        const text = errorText(error);
-        this.#context.logger.log("warn", "failed to update the cluster version", { error: text });
-      })
-      .finally(() => {
-        this.#isDeciding = false;
-        this.onApplied();
-      });
+    if (!this.#isLeader) return;
+    const { logger, serviceTasks } = this.#context;
+    this.#job.run(async () => {
+      do {
+        this.#published = this.#countPublished();
+        await this.#decide().catch((error: unknown) =>
+          logger.log("warn", "failed to update the cluster version", { error: errorText(error) }),
+        );
+      } while (this.#mayReplaceProvisional && this.#isLeader && !serviceTasks.isStopped);
+    });
   }
 
   /** Replaces the provisional version as soon as the last member runs, because members of etcd show it to clients. */
   onApplied(): void {
-    const isProvisional = this.#context.membership.clusterVersion === provisionalVersion;
-    if (isProvisional && this.#countPublished() !== this.#published) this.check();
+    if (this.#mayReplaceProvisional) this.check();
+  }
+
+  get #mayReplaceProvisional(): boolean {
+    return this.#context.membership.clusterVersion === provisionalVersion && this.#countPublished() !== this.#published;
   }
 
   #countPublished(): number {
@@ -119,11 +110,11 @@ export class ClusterVersionMonitor {
     const fields = { "cluster-version": text.replace(/\.0$/, "") };
     const { logger } = this.#context;
     logger.log("info", `setting up initial cluster version using ${isV2 ? "v2" : "v3"} API`, fields);
-    await new Promise((settle, fail) => {
-      if (isV2) return this.#requests.proposeV2("/0/version", text, { settle, fail });
+    if (isV2) await this.#requests.proposeV2("/0/version", text);
+    else {
       const body = membershippb.encodeClusterVersionSetRequest({ ver: text });
-      this.#requests.propose(RequestKind.clusterVersionSet, body, { settle, fail }, anonymous);
-    });
+      await this.#requests.whenProposed(RequestKind.clusterVersionSet, body, anonymous);
+    }
     logger.log("info", "cluster version is updated", fields);
   }
 }

@@ -30,11 +30,10 @@ function downgrading(otherVersion: { server: string }) {
     directory: { versions: async () => answered({ ...otherVersion, cluster: "" }) } as never,
   });
   const requests = {
-    propose: (_kind: number, body: Uint8Array, waiter: { settle(outcome: never): void }) => {
+    whenProposed: async (_kind: number, body: Uint8Array) => {
       const { ver } = membershippb.decodeClusterVersionSetRequest(body);
       if (ver === "") downgrade.targetVersion = "";
       else membership.clusterVersion = ver;
-      waiter.settle({} as never);
     },
     proposeV2: () => undefined,
   };

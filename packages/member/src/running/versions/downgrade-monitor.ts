@@ -1,6 +1,6 @@
 import { membershippb } from "@quorate/api";
-import { errorText, type Timer } from "@quorate/base";
-import { anonymous, compareMinor, type ApplyResult, parseVersion, RequestKind } from "@quorate/state";
+import { errorText } from "@quorate/base";
+import { anonymous, compareMinor, parseVersion, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import { memberVersions } from "./member-versions.ts";
 import type { Requests } from "../requests/requests.ts";
@@ -8,35 +8,28 @@ import type { Requests } from "../requests/requests.ts";
 /** As leader, ends a downgrade when all members run the target version. */
 export class DowngradeMonitor {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "propose">;
-  #timer: Timer | undefined;
-  #isStopped = false;
+  readonly #requests: Pick<Requests, "whenProposed">;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "propose">) {
+  constructor(context: MemberContext, requests: Pick<Requests, "whenProposed">) {
     this.#context = context;
     this.#requests = requests;
   }
 
   start(): void {
-    const { clock, logger, options } = this.#context;
+    const { logger, options, serviceTasks } = this.#context;
     const { downgradeCheckMs = 0 } = options;
-    if (this.#isStopped || downgradeCheckMs <= 0) return;
-    this.#timer = clock.startTimer(downgradeCheckMs, () => {
-      this.#check()
-        .catch((error: unknown) => logger.log("warn", "failed to end the downgrade", { error: errorText(error) }))
-        .finally(() => this.start());
-    });
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+    if (downgradeCheckMs <= 0) return;
+    serviceTasks.repeat(downgradeCheckMs, () =>
+      this.#check().catch((error: unknown) =>
+        logger.log("warn", "failed to end the downgrade", { error: errorText(error) }),
+      ),
+    );
   }
 
   /** Tells whether this member leads a cluster that is being downgraded. */
   get #isInCharge(): boolean {
-    const { lead, localId, storage } = this.#context;
-    return !this.#isStopped && lead === localId && storage.stateMachine.downgrade.isEnabled;
+    const { lead, localId, serviceTasks, storage } = this.#context;
+    return !serviceTasks.isStopped && lead === localId && storage.stateMachine.downgrade.isEnabled;
   }
 
   async #check(): Promise<void> {
@@ -49,9 +42,7 @@ export class DowngradeMonitor {
       target !== undefined && versions.every((one) => one !== undefined && compareMinor(one, target) === 0);
     if (!isComplete || !this.#isInCharge) return;
     const body = membershippb.encodeDowngradeInfoSetRequest({ enabled: false });
-    await new Promise<ApplyResult>((resolve, reject) => {
-      this.#requests.propose(RequestKind.downgradeInfoSet, body, { settle: resolve, fail: reject }, anonymous);
-    });
+    await this.#requests.whenProposed(RequestKind.downgradeInfoSet, body, anonymous);
     logger.log("info", "the cluster has been downgraded", { "cluster-version": targetVersion });
   }
 }

@@ -1,5 +1,5 @@
 import { actionOf, isAddition, KvError } from "@quorate/api";
-import { hexId, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, type Job, type MemberId, noMember, RepeatFilter } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
 import { runningOperation } from "../../../records/operation-store.ts";
@@ -19,19 +19,16 @@ export class VoterPromoter {
   readonly #context: MemberContext;
   readonly #changes: MembershipChanges;
   readonly #repeats: RepeatFilter;
-  /** For each pending voter: since when it is known here, and the time of the next attempt. */
-  readonly #waiting: Map<MemberId, { readonly sinceMs: number; nextMs: number }> = new Map();
-  #isStopped = false;
+  /** For each pending voter, since when it is known here. */
+  readonly #sinceMs: Map<MemberId, number> = new Map();
+  readonly #job: Job<MemberId>;
 
   constructor(context: MemberContext, changes: MembershipChanges, readiness: Readiness) {
     this.#context = context;
     this.#changes = changes;
     this.#repeats = new RepeatFilter(() => context.clock.nowMs());
     this.#readiness = readiness;
-  }
-
-  stop(): void {
-    this.#isStopped = true;
+    this.#job = context.serviceTasks.job();
   }
 
   /**
@@ -39,44 +36,39 @@ export class VoterPromoter {
    * be started one after the other, so none of them waits. Never resolves if this member stops before.
    */
   async whenNotPending(): Promise<void> {
-    const { clock, localId, storage } = this.#context;
+    const { localId, serviceTasks, storage } = this.#context;
     const isOnlyNewcomer = (): boolean => {
       const edits = runningOperation(storage.stateMachine.extension)?.plan?.edits ?? [];
       const [first, second] = edits.filter(isAddition);
       if (first?.id !== localId || second !== undefined) return false;
       return actionOf(first) === "add" && this.#context.membership.get(localId)?.isLearner === true;
     };
-    while (isPendingVoter(storage.stateMachine, localId) || isOnlyNewcomer()) {
-      await new Promise<void>((resolve) => {
-        if (!this.#isStopped) clock.startTimer(promotionPollMs, resolve);
-      });
-    }
+    await serviceTasks.until(
+      () => !isPendingVoter(storage.stateMachine, localId) && !isOnlyNewcomer(),
+      promotionPollMs,
+    );
   }
 
   onTick(): void {
-    if (this.#isStopped) return;
     const { clock, membership, storage } = this.#context;
-    for (const id of this.#waiting.keys()) if (!isPendingVoter(storage.stateMachine, id)) this.#waiting.delete(id);
+    for (const id of this.#sinceMs.keys()) if (!isPendingVoter(storage.stateMachine, id)) this.#sinceMs.delete(id);
     for (const member of membership.list()) {
       if (!isPendingVoter(storage.stateMachine, member.id)) continue;
-      const waiting = this.#waiting.get(member.id) ?? { sinceMs: clock.nowMs(), nextMs: 0 };
-      this.#waiting.set(member.id, waiting);
-      if (clock.nowMs() < waiting.nextMs) continue;
-      waiting.nextMs = Number.POSITIVE_INFINITY;
-      this.#attempt(member)
-        .catch((error: unknown) => {
-          if (error instanceof KvError) return `was not promoted (${error.message})`;
-          throw error;
-        })
-        .then(
-          (obstacle) => {
-            waiting.nextMs = this.#isLeader ? 0 : clock.nowMs() + this.#context.options.electionMs;
-            if (obstacle !== undefined && clock.nowMs() - waiting.sinceMs >= healthyAfterMs)
-              this.#warn(member, obstacle);
-          },
-          (error: unknown) => this.#context.fail(error),
-        );
+      const sinceMs = this.#sinceMs.get(member.id) ?? clock.nowMs();
+      this.#sinceMs.set(member.id, sinceMs);
+      this.#job.run(() => this.#promote(member, sinceMs), member.id);
     }
+  }
+
+  /** @returns the pause before the next attempt. */
+  async #promote(member: MemberRecord, sinceMs: number): Promise<number> {
+    const { clock, options } = this.#context;
+    const obstacle = await this.#attempt(member).catch((error: unknown) => {
+      if (error instanceof KvError) return `was not promoted (${error.message})`;
+      throw error;
+    });
+    if (obstacle !== undefined && clock.nowMs() - sinceMs >= healthyAfterMs) this.#warn(member, obstacle);
+    return this.#isLeader ? 0 : options.electionMs;
   }
 
   get #isLeader(): boolean {
@@ -121,7 +113,7 @@ export class VoterPromoter {
   }
 
   #warn(member: MemberRecord, obstacle: string): void {
-    if (this.#isStopped || !this.#repeats.passes(`${member.id} ${obstacle}`)) return;
+    if (this.#context.serviceTasks.isStopped || !this.#repeats.passes(`${member.id} ${obstacle}`)) return;
     const remove = memberCommand(viewOf(this.#context), "remove", member);
     this.#context.logger.log("warn", "an added member has no vote yet", {
       "member-id": hexId(member.id),

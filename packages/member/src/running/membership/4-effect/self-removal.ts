@@ -1,4 +1,4 @@
-import { hexId, type MemberId, type Timer } from "@quorate/base";
+import { hexId, type Job, type MemberId } from "@quorate/base";
 import type { RemoteMember } from "../../../options.ts";
 import type { MemberContext } from "../../context.ts";
 
@@ -50,20 +50,20 @@ export class SelfRemoval {
   #stayMs: number = stayMs;
   #voters: readonly RemainingVoter[] = [];
   readonly #informed: Set<MemberId> = new Set();
-  readonly #requested: Set<MemberId> = new Set();
+  /** One request at a time to each voter. */
+  readonly #job: Job<MemberId>;
   #retired = false;
-  #done = false;
-  #timer: Timer | undefined;
   #nextReportMs = 0;
 
   constructor(context: MemberContext, listener: SelfRemovalListener) {
     this.#context = context;
     this.#listener = listener;
+    this.#job = context.tasks.job();
   }
 
   /** @param restarted this member was restarted after its removal. */
   begin(restarted: boolean): void {
-    if (this.#startedMs !== undefined || this.#done) return;
+    if (this.#startedMs !== undefined || this.#context.tasks.isStopped) return;
     if (restarted) this.#stayMs = restartedElections * this.#context.options.electionMs;
     this.#startedMs = this.#context.clock.nowMs();
     this.#voters = this.#remainingVoters();
@@ -79,7 +79,7 @@ export class SelfRemoval {
    */
   onReported(): void {
     const { clock, localId } = this.#context;
-    if (this.#startedMs !== undefined || this.#done || clock.nowMs() < this.#nextReportMs) return;
+    if (this.#startedMs !== undefined || this.#context.tasks.isStopped || clock.nowMs() < this.#nextReportMs) return;
     this.#nextReportMs = clock.nowMs() + reportIntervalMs;
     const known = this.#remainingVoters();
     // A new member may not have applied any entry yet.
@@ -118,14 +118,8 @@ export class SelfRemoval {
     return membership.list().filter(({ id, isLearner }) => id !== localId && !isLearner);
   }
 
-  stop(): void {
-    this.#done = true;
-    this.#timer?.cancel();
-  }
-
   readonly #check = (): void => {
-    if (this.#done) return;
-    const { clock, logger } = this.#context;
+    const { clock, logger, tasks } = this.#context;
     const elapsedMs = clock.nowMs() - (this.#startedMs ?? 0);
     if (elapsedMs >= graceMs && !this.#retired) {
       this.#retired = true;
@@ -133,7 +127,6 @@ export class SelfRemoval {
     }
     const known = this.#isKnown(elapsedMs);
     if (known || elapsedMs >= this.#stayMs) {
-      this.stop();
       if (!known) {
         logger.log("warn", "removed member stops, but the remaining members may not know about the removal yet", {
           unknown: this.#uninformed().map(({ id }) => hexId(id)),
@@ -143,8 +136,8 @@ export class SelfRemoval {
       this.#listener.onDone(known);
       return;
     }
-    for (const voter of this.#uninformed()) this.#request(voter);
-    this.#timer = clock.startTimer(checkIntervalMs, this.#check);
+    for (const voter of this.#uninformed()) this.#job.run(() => this.#request(voter), voter.id);
+    tasks.after(checkIntervalMs, this.#check);
   };
 
   #uninformed(): RemainingVoter[] {
@@ -159,19 +152,11 @@ export class SelfRemoval {
   }
 
   /** Requests the member list of a voter. The next check retries until the list does not contain this member. */
-  #request({ id, peerUrls }: RemainingVoter): void {
-    if (this.#requested.has(id)) return;
-    this.#requested.add(id);
-    const { localId } = this.#context;
-    this.#listAt(peerUrls).then(
-      (members) => {
-        this.#requested.delete(id);
-        if (members === undefined || members.some((member) => member.id === localId)) return;
-        this.#informed.add(id);
-        // This member may have been disconnected for long, so the other member knows the remaining voters better.
-        this.#voters = members.filter(({ isLearner }) => !isLearner);
-      },
-      (error: unknown) => this.#context.fail(error),
-    );
+  async #request({ id, peerUrls }: RemainingVoter): Promise<void> {
+    const members = await this.#listAt(peerUrls);
+    if (members === undefined || members.some((member) => member.id === this.#context.localId)) return;
+    this.#informed.add(id);
+    // This member may have been disconnected for long, so the other member knows the remaining voters better.
+    this.#voters = members.filter(({ isLearner }) => !isLearner);
   }
 }
