@@ -97,3 +97,13 @@ test("a proxy that cannot write its registration warns, revokes the lease, and t
   expect(puts()).toHaveLength(2);
   await expect(registration.close()).resolves.toBeUndefined();
 });
+
+test("a proxy that closes during the pause before a retry does not register again", async () => {
+  const { world, registration, puts } = registering();
+  world.members.handlers[KVMethods.put] = (call) => call.fail(Status.permissionDenied, "etcdserver: permission denied");
+  registration.start();
+  await world.clock.advance(500);
+  await registration.close();
+  await world.clock.advance(3000);
+  expect(puts()).toHaveLength(1);
+});

@@ -452,6 +452,15 @@ test("a proxy that loses its lease forgets all keys, revokes the lease, warns, a
   }
 });
 
+test("a proxy that closes after it has lost its lease takes no new one", async () => {
+  const proxy = await start();
+  proxy.isLeaseLost = true;
+  await proxy.clock.runUntil(() => proxy.logged.length > 0, "the proxy warns");
+  await proxy.leasing.close();
+  await proxy.clock.advance(3000);
+  expect(proxy.members.callsOf(LeaseMethods.leaseGrant)).toHaveLength(1);
+});
+
 test("a proxy answers nothing from memory once its lease may have ended, even before a renewal has failed", async () => {
   const proxy = await start();
   await proxy.read("a");
