@@ -57,19 +57,19 @@ export type {
   IdentityAnswer,
   Joiner,
   LeaseAnswer,
-  MemberObserver,
   MemberOptions,
   MemberPorts,
+  MemberStorage,
   OutgoingDatabase,
   PeerLink,
   PeersPort,
   PromoteAnswer,
   RemoteCluster,
-  RemoteMember,
   RemoteVersions,
   SameUrls,
   WaitingHost,
 } from "./options.ts";
+export type { MemberObserver, RemoteMember } from "./data-dir/options.ts";
 export type { ApplyListener } from "./running/applying/applier.ts";
 export { type Author, newAuthor, type Proposer } from "./running/requests/author.ts";
 export { patientCaller, type WriteCaller } from "./running/requests/caller.ts";

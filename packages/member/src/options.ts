@@ -1,131 +1,63 @@
-import type {
-  Asked,
-  CallPeer,
-  Clock,
-  ClusterId,
-  Disk,
-  Logger,
-  MemberId,
-  MemorySizes,
-  Random,
-  Scheduler,
-} from "@quorate/base";
+import type { Asked, ClusterId, MemberId } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import type { RaftRequest, Span, ExtensionRow } from "@quorate/state";
+import type { RemoteMember, Sha256, StorageOptions, StoragePorts } from "./data-dir/options.ts";
+import type { Storage } from "./data-dir/storage.ts";
+import type { ProfileOptions } from "./records/profiles.ts";
+import type { DroppedLog } from "./records/recoveries.ts";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
-export interface MemberOptions {
-  readonly name: string;
+export interface MemberOptions extends StorageOptions, ProfileOptions {
   /** Nobody has typed `name`, so a stored name outranks it. Run the member with the `options` of its `Storage`. */
   readonly isNameDefault?: boolean;
-  readonly dataDir: string;
-  /** Undefined means `<dataDir>/member/wal`. */
-  readonly walDir: string | undefined;
-  /** Sorted and normalized. */
-  readonly advertisePeerUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
-  /** Peer URLs by name, from `--initial-cluster`. */
-  readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   readonly initialClusterState: "new" | "existing";
-  readonly initialClusterToken: string;
   /** The first start does not wait until every member of `initialCluster` has answered. */
   readonly bootstrapsWithMajority?: boolean;
-  readonly heartbeatMs: number;
-  readonly electionMs: number;
   readonly initialElectionTickAdvance: boolean;
   readonly preVote: boolean;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
-  /** The limits of the memory. Half of the one for the log is enough for members that lag behind. */
-  readonly memory: MemorySizes;
-  /** See `MachineOptions`. */
-  readonly txnResponseBytesMax?: number;
-  readonly snapshotFilesMax: number;
-  readonly walFilesMax: number;
-  /** Size of a WAL segment. Default: 64,000,000 bytes, as in etcd. */
-  readonly walSegmentBytes?: number;
-  /** Writes to the WAL of at least this size run in a thread. Default: 256 KiB. */
-  readonly walThreadBytesMin?: number;
-  readonly backendBatchMs: number;
-  readonly backendBatchLimit: number;
-  /** A compaction pauses after it has removed this many rows. Default: 1000. */
-  readonly compactionBatchLimit?: number;
-  /** Length of this pause. Default: 10 ms. */
-  readonly compactionSleepMs?: number;
-  readonly quotaBytes: number;
-  /** The member publishes these if `quorate init` has created its files at this start. */
-  readonly bootstrapRows?: readonly ExtensionRow[];
   /** The memory budget of the key index, for `compact-near-quota`. Default: no limit. */
   readonly indexBytesMax?: number;
   /** With so many leases, this member refuses to grant more. Default: no limit. */
   readonly leasesMax?: number;
   readonly requestBytesMax: number;
   readonly txnOpsMax: number;
-  /** A deletion of more keys takes several turns of the loop. Default: 1,000. */
-  readonly keysAtOnce?: number;
-  readonly learnersMax: number;
   /** The leader sends the remaining time of long leases to the other members. Default: false. */
   readonly leaseCheckpoints?: boolean;
-  /** Members keep this time after a restart also if the cluster version is below 3.6. Default: false. */
-  readonly leaseCheckpointPersist?: boolean;
   /** How often the leader looks whether a downgrade is complete. Undefined or 0: never. */
   readonly downgradeCheckMs?: number;
   /** Interval of the checkpoints of leases. Only longer leases have checkpoints. Default: 5 minutes. */
   readonly leaseCheckpointMs?: number;
   readonly strictReconfigCheck: boolean;
-  /** The version that this member reports, for example `3.6.14`. */
-  readonly serverVersion: string;
-  /** Removes all other members before the start, because they are lost. */
-  readonly forceNewCluster?: boolean;
   /** With `forceNewCluster`: goes on although the port of another member accepts connections. */
   readonly ignoreOpenPorts?: boolean;
   /** With `forceNewCluster`: raises the revision, and marks all older ones as compacted. */
   readonly jumpRevision?: boolean;
-  /** `quorate recover` has caused this start. */
-  readonly isRecovering?: boolean;
   /** The member of this directory was removed, and the cluster waits for this machine again. */
   readonly removedId?: MemberId | undefined;
   /** The cluster continues from this member. */
   readonly recovery?: RecoverySettings;
   /** The member of this directory has just stopped to join the branch at `urls`. `handshake` is its last handshake, as JSON. */
   readonly leaving?: { readonly handshake: string; readonly urls: readonly string[] } | undefined;
-  /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
-  readonly zone?: string;
   /** Replaces this member by a new one if the cluster knows another disk for it. */
   readonly rejoin?: boolean;
   /** For advice: the flags with which `quorate recover` reaches the peer ports from this machine. */
   readonly accessFlags?: readonly string[];
-  /** For advice: `--peers` of `quorate start`. */
-  readonly seedPeers?: string | undefined;
   /** For advice: the flags of `quorate start` that protect its ports. */
   readonly startFlags?: readonly string[];
-  /** Its client port requires certificates. */
-  readonly requiresCertificates?: boolean;
-  /** Returns the names in its certificates for the peer port, as `PeerCaller` has them. A renewal can change them. */
-  readonly certificateNames?: (() => readonly string[]) | undefined;
   /** Set with `--cluster-key`. The file can change while the machine runs. */
   readonly clusterKey?: { readonly file: string; trust(): KeyTrust } | undefined;
-  /** What this member is while it has no vote. Undefined with etcd's flags, where the policy leaves it alone. */
-  readonly reserve?: Reserve | undefined;
   /** Defragments the database when that pays, and ends the alarm NOSPACE when all members have room. */
   readonly autoDefrag?: boolean;
-  /** The data directory is an older copy. */
-  readonly restored?: boolean;
-  /** The data directory is a copy that lacks no acknowledged write, so the member does not wait for the others. */
-  readonly trustCopy?: boolean;
   /** The members are now at the addresses in `initialCluster`. */
   readonly addressesChanged?: boolean;
   /** How etcd's `MemberAdd` adds a voter. Default: `learner-first`. */
   readonly memberAddPolicy?: "learner-first" | "immediate";
-  /** A simple token ends after this time without a use. Default: 5 minutes. */
-  readonly tokenTtlMs?: number;
-  /** Hashes a password from an entry of etcd 3.4. Without this, no password of such a user matches. */
-  readonly hashPassword?: (password: Uint8Array) => string;
-  readonly unsafeNoFsync: boolean;
 }
 
-/** The policy gives a `spare` a vote when the cluster needs one. Only an operator gives one to a `standby`. */
-export type Reserve = "spare" | "standby";
+/** The open files of a member, with the options that a start has chosen for it. */
+export type MemberStorage = Storage<MemberOptions>;
 
 export interface RecoverySettings {
   /** All other members are removed. Undefined removes nobody. */
@@ -135,27 +67,6 @@ export interface RecoverySettings {
   /** The members whose logs the command has compared. */
   readonly survivors: readonly MemberId[];
   readonly dropped: readonly DroppedLog[];
-}
-
-/** The log of another branch, as far as an operator has seen it and has agreed to drop it. */
-export interface DroppedLog {
-  readonly clusterId: bigint;
-  readonly bootstrapIndex: number;
-  readonly revision: number;
-  /** The end of its lineage. */
-  readonly spans: readonly Span[];
-  /** Members that have not answered, and cannot have committed anything that the operator has not seen. */
-  readonly absent: readonly MemberId[];
-}
-
-/** What the data directory needs of the outside world. It has no network. */
-export interface StoragePorts {
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly random: Random;
-  readonly disk: Disk;
-  readonly logger: Logger;
-  readonly observer?: MemberObserver;
 }
 
 /** The interfaces through which a member uses the outside world. */
@@ -174,12 +85,6 @@ export interface MissingMembers {
   readonly names: readonly string[];
   /** The others are a majority, so members of etcd would serve by now. */
   readonly hasMajority: boolean;
-}
-
-/** Computes a SHA-256. The platform provides it. */
-export interface Sha256 {
-  update(bytes: Uint8Array): unknown;
-  digest(): Uint8Array;
 }
 
 /** `quorate start`: the member finds its cluster through seed peers, and never bootstraps one by itself. */
@@ -226,30 +131,6 @@ export interface Joiner {
   members(): Promise<readonly RemoteMember[]>;
 }
 
-/** Receives measurements for metrics. */
-export interface MemberObserver {
-  onWalSync?(ms: number): void;
-  /** A write to the WAL ended. */
-  onWalWrite?(bytes: number, ms: number): void;
-  /** A Raft snapshot file or a received database was fsynced. */
-  onSnapshotSync?(what: "snapshot" | "database", ms: number): void;
-  /**
-   * Requests of one kind were applied.
-   *
-   * @param kind field number of `InternalRaftRequest`.
-   * @param ms time that each of them took.
-   * @param request the last of them.
-   * @param peer its client, if that has called this member.
-   */
-  onApplied?(kind: number, succeeded: boolean, ms: number, count: number, request?: RaftRequest, peer?: CallPeer): void;
-  /** A proposal of this member was applied or has failed, `ms` after its request. */
-  onProposalEnded?(kind: number, isApplied: boolean, ms: number): void;
-  /** The database was committed. */
-  onBackendCommit?(ms: number): void;
-  /** The database was defragmented. */
-  onDefragmented?(ms: number): void;
-}
-
 /** A database that is being sent to another member. Always call `close` at the end. */
 export interface OutgoingDatabase {
   readonly size: number;
@@ -270,15 +151,6 @@ export interface PeerLink {
   activeSince(id: MemberId): number;
   /** Returns why the peer cannot be dialled, for messages. Undefined if it can, or if nothing listens at its port. */
   dialError?(id: MemberId): string | undefined;
-}
-
-/** A member in the member list of another member. */
-export interface RemoteMember {
-  readonly id: MemberId;
-  readonly name: string;
-  readonly peerUrls: readonly string[];
-  readonly clientUrls: readonly string[];
-  readonly isLearner: boolean;
 }
 
 /** The response of `GET /members`. */

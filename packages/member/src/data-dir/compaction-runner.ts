@@ -1,8 +1,8 @@
 import { budgets, type Clock, TaskGroup, TurnBudget } from "@quorate/base";
 import type { CompactionProgress, MvccStore } from "@quorate/mvcc";
-import type { MemberOptions } from "../options.ts";
+import type { StorageOptions } from "./options.ts";
 
-type CompactionOptions = Pick<MemberOptions, "compactionBatchLimit" | "compactionSleepMs">;
+type CompactionOptions = Pick<StorageOptions, "compactionBatchLimit" | "compactionSleepMs">;
 
 /** Rows or index records that one step handles. The time is checked after each step. */
 const rowsPerStep = 64;

@@ -4,7 +4,7 @@ import { largestLimits, type LeaseId, type MemberId, newScheduler, silentLogger,
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describeRowStore } from "@quorate/mvcc/conformance";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { MemberOptions, StoragePorts } from "../options.ts";
+import type { StorageOptions, StoragePorts } from "./options.ts";
 import { openState, restore, rowsOf, type Scan, tablesOf } from "./database.ts";
 import { checkReceivedDatabase } from "./received-database.ts";
 
@@ -34,7 +34,7 @@ const options = {
   heartbeatMs: 100,
   electionMs: 1000,
   quotaBytes: 0,
-} as MemberOptions;
+} as StorageOptions;
 
 test("a start and the receiver of a database read the file once, in large runs and in many turns", async () => {
   const disk = new MemoryDisk();

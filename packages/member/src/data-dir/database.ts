@@ -24,7 +24,7 @@ import {
   UnsupportedEntryError,
 } from "@quorate/state";
 import { CompactionRunner } from "./compaction-runner.ts";
-import type { MemberOptions, StoragePorts } from "../options.ts";
+import type { StorageOptions, StoragePorts } from "./options.ts";
 
 /** Returns the tables of a database, one per bucket. Creates missing buckets. */
 export function tablesOf(backend: Backend): Tables {
@@ -104,7 +104,7 @@ export interface StorageEvents {
   onClusterVersion?: (version: string) => void;
 }
 
-export const machineOptionsOf = (options: MemberOptions, backend: Backend, clock: Clock): MachineOptions => ({
+export const machineOptionsOf = (options: StorageOptions, backend: Backend, clock: Clock): MachineOptions => ({
   auth: {
     tokenTtlMs: options.tokenTtlMs ?? 300_000,
     nowMs: () => clock.nowMs(),
@@ -132,7 +132,7 @@ export const readerFor = (builder: IndexBuilder): FirstReader => ({
 
 /** Checks the pages and builds the key index in one pass, unless `scan` has its results. Call `restore` next. */
 export async function openState(
-  options: MemberOptions,
+  options: StorageOptions,
   ports: StoragePorts,
   path: string,
   events: () => StorageEvents,
@@ -172,7 +172,7 @@ export async function openState(
 }
 
 /** One and a half election timeouts in whole seconds, so that no lease ends during an election. */
-function leaseTtlSecondsMin({ electionMs, heartbeatMs }: MemberOptions): number {
+function leaseTtlSecondsMin({ electionMs, heartbeatMs }: StorageOptions): number {
   const ticks = Math.floor((3 * Math.floor(electionMs / heartbeatMs)) / 2);
   return Math.ceil((ticks * heartbeatMs) / 1000);
 }

@@ -1,7 +1,7 @@
 import { KvError } from "@quorate/api";
 import type { Backend } from "@quorate/backend";
 import { AbortError, Coalescer, type Timer } from "@quorate/base";
-import type { StoragePorts } from "../options.ts";
+import type { StoragePorts } from "./options.ts";
 
 /** The storage whose database is defragmented. */
 export interface DefragmentedStorage {

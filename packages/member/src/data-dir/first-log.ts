@@ -2,7 +2,7 @@
 import { type ClusterId, compareIds, type MemberId } from "@quorate/base";
 import { ConfChangeType, encodeConfChange, type Entry, EntryType, type HardState, newEntry } from "@quorate/raft";
 import { changeContext, type MemberRecord } from "@quorate/state";
-import type { RemoteMember } from "../options.ts";
+import type { RemoteMember } from "./options.ts";
 import { clusterIdFor, memberIdFor } from "../records/ids.ts";
 
 /** How a member without a log starts: as part of a new cluster, or joining an existing one. */

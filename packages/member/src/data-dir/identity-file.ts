@@ -21,7 +21,7 @@ import {
   type Term,
 } from "@quorate/base";
 import { memberKey, type ExtensionRow, type StateMachine } from "@quorate/state";
-import type { MemberOptions, StoragePorts } from "../options.ts";
+import type { StorageOptions, StoragePorts } from "./options.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
 import { removeOwn } from "./removing.ts";
 import { emptyWitnessFile, readWitnessFile, writeWitnessFile } from "./witness-file.ts";
@@ -127,7 +127,7 @@ export function publishedDisk({ extension }: Pick<StateMachine, "extension">, id
 const identityPath = (dataDir: string): string => `${dataDir}/member/identity`;
 
 /** Removes the identity file before a new log is created. The directory counts as another disk from then on. */
-export async function forgetIdentity({ dataDir }: MemberOptions, { disk }: StoragePorts): Promise<void> {
+export async function forgetIdentity({ dataDir }: StorageOptions, { disk }: StoragePorts): Promise<void> {
   if (disk.info(identityPath(dataDir)) === undefined) return;
   removeOwn(disk, identityPath(dataDir));
   await disk.syncDirectory(`${dataDir}/member`);
@@ -166,7 +166,7 @@ export class IdentityFile {
   #next: Promise<void> | undefined;
 
   private constructor(
-    options: MemberOptions,
+    options: StorageOptions,
     { disk, logger }: StoragePorts,
     walDir: string,
     record: DiskRecord,
@@ -182,7 +182,7 @@ export class IdentityFile {
   }
 
   /** Reads or creates the identity, and finds out whether the directory is a copy. */
-  static async open(options: MemberOptions, ports: StoragePorts, facts: DirectoryFacts): Promise<IdentityFile> {
+  static async open(options: StorageOptions, ports: StoragePorts, facts: DirectoryFacts): Promise<IdentityFile> {
     const found = findRecord(options, ports, facts);
     const isFirstRun = facts.isBlank && found.isNew;
     const record = withFlags(options, ports, found.record, isFirstRun);
@@ -271,7 +271,7 @@ export const inspectIdentity = (disk: Disk, dataDir: string, walDir: string): Di
   compare(disk, dataDir, walDir)?.record;
 
 function findRecord(
-  options: MemberOptions,
+  options: StorageOptions,
   { disk, random }: StoragePorts,
   { walDir, isBlank, published }: DirectoryFacts,
 ): { readonly record: DiskRecord; readonly isNew: boolean } {
@@ -289,7 +289,7 @@ function findRecord(
 }
 
 function withFlags(
-  options: MemberOptions,
+  options: StorageOptions,
   { logger }: StoragePorts,
   record: DiskRecord,
   isUnused: boolean,

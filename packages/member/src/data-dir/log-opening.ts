@@ -10,7 +10,7 @@ import {
 } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { logStart, Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
-import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
+import type { StorageOptions, RemoteMember, StoragePorts } from "./options.ts";
 import { type BootstrapPlan, initialLog } from "./first-log.ts";
 import { loggedSnapshot } from "./logged-snapshot.ts";
 
@@ -44,7 +44,7 @@ export async function makeDurableDirectory(disk: Disk, root: string, path: strin
   }
 }
 
-function walOptions(options: MemberOptions, { logger, clock, observer }: StoragePorts): WalOptions {
+function walOptions(options: StorageOptions, { logger, clock, observer }: StoragePorts): WalOptions {
   const { walSegmentBytes, walThreadBytesMin, unsafeNoFsync } = options;
   return {
     logger,
@@ -59,7 +59,7 @@ function walOptions(options: MemberOptions, { logger, clock, observer }: Storage
 }
 
 export async function createLog(
-  options: MemberOptions,
+  options: StorageOptions,
   ports: StoragePorts,
   walDir: string,
   plan: BootstrapPlan,
@@ -96,7 +96,7 @@ async function withProgress<T>(
 }
 
 export async function reopenLog(
-  options: MemberOptions,
+  options: StorageOptions,
   ports: StoragePorts,
   walDir: string,
   snapshotter: Snapshotter,

@@ -1,13 +1,13 @@
 /** Detects a volume that is not mounted yet. With `--wal-dir`, a member has two, and either may be late. */
 import type { Disk } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
-import type { MemberOptions } from "../options.ts";
+import type { StorageOptions } from "./options.ts";
 import { readRemovalMarker } from "./removal-marker.ts";
 import { pathsOf } from "./opening.ts";
 import { unfinishedRestore } from "./removing.ts";
 
 /** Returns a text for the operator if only one of the two directories has files. That is no proof of damage. */
-export function missingVolume(directories: Pick<MemberOptions, "dataDir" | "walDir">, disk: Disk): string | undefined {
+export function missingVolume(directories: Pick<StorageOptions, "dataDir" | "walDir">, disk: Disk): string | undefined {
   const { dataDir } = directories;
   const { walDir, snapDir } = pathsOf(directories);
   const exists = (path: string): boolean => disk.info(path) !== undefined;

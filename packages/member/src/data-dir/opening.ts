@@ -14,7 +14,7 @@ import {
 import { type ConfState, confStateText, type InitialState, type Snapshot } from "@quorate/raft";
 import { type MemberRecord, parseVersion, StateMachine, understands, UnsupportedEntryError } from "@quorate/state";
 import { Snapshotter, Wal, WalError } from "@quorate/wal";
-import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
+import type { StorageOptions, RemoteMember, StoragePorts } from "./options.ts";
 import { BootError } from "./boot-error.ts";
 import { openState, restore, type State, type StorageEvents } from "./database.ts";
 import { diskErrorText } from "./disk-error-text.ts";
@@ -38,7 +38,6 @@ export interface StorageParts {
   readonly logged: LoggedState;
   readonly appliedTerm: Term;
   readonly remotes: readonly RemoteMember[];
-  readonly options: MemberOptions;
   readonly ports: StoragePorts;
   readonly snapshotter: Snapshotter;
   /** The Raft snapshot from which the member starts. */
@@ -62,7 +61,7 @@ export interface OpeningSteps {
 export function pathsOf({
   dataDir,
   walDir,
-}: Pick<MemberOptions, "dataDir" | "walDir">): Record<"walDir" | "snapDir" | "databasePath", string> {
+}: Pick<StorageOptions, "dataDir" | "walDir">): Record<"walDir" | "snapDir" | "databasePath", string> {
   const snapDir = `${dataDir}/member/snap`;
   return { walDir: walDir ?? `${dataDir}/member/wal`, snapDir, databasePath: `${snapDir}/db` };
 }
@@ -72,7 +71,7 @@ export function pathsOf({
  *
  * @returns whether the directory has a log. @throws BootError if it has none, and must not get a new one.
  */
-export async function prepareDirectory(options: MemberOptions, ports: StoragePorts): Promise<boolean> {
+export async function prepareDirectory(options: StorageOptions, ports: StoragePorts): Promise<boolean> {
   const { disk } = ports;
   const { walDir, snapDir, databasePath } = pathsOf(options);
   const hasLog = disk.info(walDir) !== undefined && disk.list(walDir).some((name) => name.endsWith(".wal"));
@@ -109,7 +108,7 @@ export async function prepareDirectory(options: MemberOptions, ports: StoragePor
  * @param make creates the storage from its parts. Its `events` then receive the callbacks of the database.
  */
 export async function openStorage<T extends { readonly events: StorageEvents }>(
-  options: MemberOptions,
+  options: StorageOptions,
   ports: StoragePorts,
   steps: OpeningSteps,
   make: (parts: StorageParts) => T,
@@ -169,7 +168,6 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
       initial,
       logged,
       appliedTerm,
-      options,
       ports,
       snapshotter,
       databasePath,
@@ -260,7 +258,7 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
  * operator asks for just that, and with this directory.
  */
 function checkOwner(
-  options: MemberOptions,
+  options: StorageOptions,
   namesOthers: boolean,
   memberId: MemberId,
   members: readonly MemberRecord[],
@@ -277,7 +275,7 @@ function checkOwner(
 }
 
 /** Refuses a cluster version above this member's version, because this member could not read all entries. */
-function checkClusterVersion(options: MemberOptions, clusterVersion: string): void {
+function checkClusterVersion(options: StorageOptions, clusterVersion: string): void {
   const cluster = parseVersion(clusterVersion);
   if (cluster === undefined || understands(cluster)) return;
   throw new BootError(
@@ -322,7 +320,7 @@ function adoptStoredConfState(
   });
 }
 
-type Directories = Pick<MemberOptions, "dataDir"> & Partial<Pick<MemberOptions, "walDir" | "initialCluster">>;
+type Directories = Pick<StorageOptions, "dataDir"> & Partial<Pick<StorageOptions, "walDir" | "initialCluster">>;
 
 /**
  * Returns the advice for damaged files. A start cannot know whether this directory is the last one with the data, so

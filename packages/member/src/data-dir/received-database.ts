@@ -4,7 +4,7 @@ import { IndexBuilder, MvccStore } from "@quorate/mvcc";
 import type { Snapshot } from "@quorate/raft";
 import { AppliedState, eachRow, type MemberRecord, parseMemberJson, StateMachine, type Tables } from "@quorate/state";
 import type { Snapshotter } from "@quorate/wal";
-import type { MemberOptions, StoragePorts } from "../options.ts";
+import type { StorageOptions, StoragePorts } from "./options.ts";
 import { clusterFault, memberBytesMax, snapshotMembersMax } from "../records/membership-entries.ts";
 import {
   adoptSnapshot,
@@ -23,7 +23,7 @@ import { finishOwn } from "./removing.ts";
 
 /** The path of a member's database, and what is needed to open it. */
 export interface DatabaseFiles {
-  readonly options: MemberOptions;
+  readonly options: StorageOptions;
   readonly ports: StoragePorts;
   readonly snapshotter: Snapshotter;
   readonly databasePath: string;
@@ -73,7 +73,7 @@ function* membersOf({ members }: Tables): Steps<MemberRecord[]> {
 export async function checkReceivedDatabase(
   path: string,
   index: LogIndex,
-  options: MemberOptions,
+  options: StorageOptions,
   ports: StoragePorts,
 ): Promise<{ readonly revision: number; readonly scan: Scan }> {
   const builder = new IndexBuilder();

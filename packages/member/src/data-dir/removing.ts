@@ -8,7 +8,7 @@
 import { encodeMetadata } from "@quorate/api";
 import { type Disk, DiskError, equalBytes, invariant, type MemberId, parentDirectory } from "@quorate/base";
 import { hasWal, listSegments, logStart, readWal, segmentName } from "@quorate/wal";
-import type { MemberOptions } from "../options.ts";
+import type { StorageOptions } from "./options.ts";
 import type { NewCluster } from "./first-log.ts";
 
 /** The name of a member's directory before it is complete. */
@@ -44,7 +44,7 @@ export function whyNoQuarantine(disk: Disk, dataDir: string): string | undefined
  */
 export async function quarantine(
   disk: Disk,
-  { dataDir, walDir }: Pick<MemberOptions, "dataDir" | "walDir">,
+  { dataDir, walDir }: Pick<StorageOptions, "dataDir" | "walDir">,
   label: string,
 ): Promise<string | undefined> {
   const paths = [...(walDir === undefined ? [] : [walDir]), `${dataDir}/member`];
@@ -85,7 +85,7 @@ function filesIn(disk: Disk, path: string): string[] {
 }
 
 /** One of the first members of a cluster, and its directories. */
-export interface MemberTarget extends Pick<MemberOptions, "dataDir" | "walDir"> {
+export interface MemberTarget extends Pick<StorageOptions, "dataDir" | "walDir"> {
   readonly cluster: NewCluster;
   readonly memberId: MemberId;
 }
@@ -134,7 +134,7 @@ export function removeFailedRestore(disk: Disk, member: MemberTarget, isNew: boo
  * Removes the files of a member that hold no write of a client, as the caller has just read from them. A start after a crash
  * in between finds all of them, or at most the log.
  */
-export async function discard(disk: Disk, { dataDir, walDir }: MemberOptions): Promise<void> {
+export async function discard(disk: Disk, { dataDir, walDir }: StorageOptions): Promise<void> {
   const discarded = `${dataDir}/member.discarded`;
   removeOwn(disk, discarded);
   disk.rename(`${dataDir}/member`, discarded);

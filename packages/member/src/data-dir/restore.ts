@@ -35,7 +35,7 @@ import {
   usesAuthentication,
 } from "@quorate/state";
 import { Snapshotter, Wal } from "@quorate/wal";
-import type { Sha256 } from "../options.ts";
+import type { Sha256 } from "./options.ts";
 import { newestRevision, readOnlyTablesOf, rowsOf, tablesOf } from "./database.ts";
 import { initialLog, type NewCluster } from "./first-log.ts";
 import { makeDurableDirectory } from "./log-opening.ts";

@@ -13,7 +13,7 @@ import { ChangeFeed } from "@quorate/mvcc";
 import type { InitialState, Snapshot } from "@quorate/raft";
 import { StateMachine } from "@quorate/state";
 import type { Snapshotter, Wal } from "@quorate/wal";
-import type { MemberOptions, RemoteMember, StoragePorts } from "../options.ts";
+import type { StorageOptions, RemoteMember, StoragePorts } from "./options.ts";
 import { restoreOrClose, type Scan, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import type { IdentityFile } from "./identity-file.ts";
@@ -25,7 +25,7 @@ import { ReplacedDatabases } from "./replaced-databases.ts";
 import { StorageHashes } from "./storage-hash.ts";
 
 /** The files of a member: log, Raft snapshots and database. */
-export class Storage {
+export class Storage<Options extends StorageOptions = StorageOptions> {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly wal: Wal;
@@ -42,7 +42,8 @@ export class Storage {
   readonly defragmentation: Defragmentation;
   /** Announces each change of keys, also after the database was replaced. */
   readonly changes: ChangeFeed;
-  readonly options: MemberOptions;
+  /** The options with which the files were opened. The member runs with them. */
+  readonly options: Options;
   readonly #ports: StoragePorts;
   readonly #snapshotter: Snapshotter;
   readonly #databasePath: string;
@@ -63,7 +64,7 @@ export class Storage {
   /** The last check of a received database. */
   #checking: Promise<void> = Promise.resolve();
 
-  private constructor(parts: StorageParts) {
+  private constructor(options: Options, parts: StorageParts) {
     this.memberId = parts.memberId;
     this.clusterId = parts.clusterId;
     this.wal = parts.wal;
@@ -72,7 +73,7 @@ export class Storage {
     this.logged = parts.logged;
     this.appliedTerm = parts.appliedTerm;
     this.remotes = parts.remotes;
-    this.options = parts.options;
+    this.options = options;
     this.#ports = parts.ports;
     this.#snapshotter = parts.snapshotter;
     this.#namedSnapshot = parts.snapshot?.metadata.index ?? 0;
@@ -87,8 +88,12 @@ export class Storage {
   }
 
   /** Opens or creates all files. A start calls `openMember`, which has the steps. */
-  static open(options: MemberOptions, ports: StoragePorts, steps: OpeningSteps): Promise<Storage> {
-    return openStorage(options, ports, steps, (parts) => new Storage(parts));
+  static open<Options extends StorageOptions>(
+    options: Options,
+    ports: StoragePorts,
+    steps: OpeningSteps,
+  ): Promise<Storage<Options>> {
+    return openStorage(options, ports, steps, (parts) => new Storage(options, parts));
   }
 
   get isClosed(): boolean {

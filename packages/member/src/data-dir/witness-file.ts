@@ -4,7 +4,7 @@
  * a log.
  */
 import type { Disk } from "@quorate/base";
-import type { MemberOptions } from "../options.ts";
+import type { StorageOptions } from "./options.ts";
 import { readCheckedJson, writeCheckedJson } from "./checked-json.ts";
 import { removeOwn } from "./removing.ts";
 
@@ -21,13 +21,13 @@ export const witnessFilePath = (dataDir: string): string => `${dataDir}/member/w
 export const emptyWitnessFile: WitnessFile = { witnesses: [], hasLostData: false };
 
 /** Reads the witness file. It is ignored after a change of `--initial-cluster-token`, which asks for another cluster. */
-export function readWitnessFile({ dataDir, initialClusterToken }: MemberOptions, disk: Disk): WitnessFile {
+export function readWitnessFile({ dataDir, initialClusterToken }: StorageOptions, disk: Disk): WitnessFile {
   const stored = readCheckedJson(disk, witnessFilePath(dataDir)) as (WitnessFile & { token: string }) | undefined;
   if (stored === undefined || stored.token !== initialClusterToken) return emptyWitnessFile;
   return { witnesses: stored.witnesses, hasLostData: stored.hasLostData };
 }
 
-export async function writeWitnessFile(options: MemberOptions, disk: Disk, memory: WitnessFile): Promise<void> {
+export async function writeWitnessFile(options: StorageOptions, disk: Disk, memory: WitnessFile): Promise<void> {
   const { dataDir, initialClusterToken: token, unsafeNoFsync } = options;
   const path = witnessFilePath(dataDir);
   if (memory.witnesses.length > 0 || memory.hasLostData) {

@@ -1,6 +1,6 @@
 /** Tells whether two stopped directories belong to one timeline. */
 import { type LogIndex, noMember, type Term, toMemberId } from "@quorate/base";
-import { type LogSummary, relationOf } from "../peer-rpc/lineage.ts";
+import { type LogSummary, relationOf } from "../records/lineage.ts";
 import type { DatabaseFacts } from "./database-facts.ts";
 import type { LogContent } from "./log-facts.ts";
 

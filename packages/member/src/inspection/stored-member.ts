@@ -9,7 +9,7 @@ import { loggedMembers } from "../data-dir/logged-state.ts";
 import { readRemovalMarker } from "../data-dir/removal-marker.ts";
 import { type OfflinePorts, openOffline } from "../data-dir/offline.ts";
 import { pathsOf } from "../data-dir/opening.ts";
-import type { MemberOptions } from "../options.ts";
+import type { StorageOptions } from "../data-dir/options.ts";
 import { memberIdOfDirectory } from "./holders.ts";
 import { inspectDirectory } from "./inspection.ts";
 
@@ -62,7 +62,7 @@ function among(members: readonly MemberRecord[] | undefined, id: MemberId | unde
 
 /** Returns the ID at the head of the log, if that can be read. */
 export const loggedMemberId = (
-  directories: Pick<MemberOptions, "dataDir" | "walDir">,
+  directories: Pick<StorageOptions, "dataDir" | "walDir">,
   disk: Disk,
 ): Promise<MemberId | undefined> =>
   unlessDamaged(() => decodeMetadata(readMetadata(disk, pathsOf(directories).walDir)).nodeId);
@@ -73,7 +73,7 @@ export const loggedMemberId = (
  * @returns undefined if no file tells. @throws BackendLockedError if `lockWaitMs` is set, and the member runs.
  */
 export async function storedMember(
-  directories: Pick<MemberOptions, "dataDir" | "walDir">,
+  directories: Pick<StorageOptions, "dataDir" | "walDir">,
   given: Omit<OfflinePorts, "logger">,
 ): Promise<StoredMember | undefined> {
   const { disk } = given;

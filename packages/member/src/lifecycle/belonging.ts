@@ -18,7 +18,7 @@
  */
 import { clusterOf, type Reservation } from "../peer-rpc/init-plan.ts";
 import { type At, ofKind } from "../peer-rpc/reports.ts";
-import type { RemoteMember } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 
 /**
  * The facts by which a starting machine recognizes its cluster. The commands `init` and `recover` search too, but they

@@ -2,7 +2,8 @@ import { answered, brokenOff, newScheduler, SeededRandom, silentLogger, toMember
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import type { BootstrapPlan } from "../data-dir/first-log.ts";
-import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
+import type { ClusterDirectory, MemberOptions, RemoteCluster } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import { toJson } from "../records/json.ts";
 import { findJoinPlan, planFirstStart } from "./first-start.ts";
 import { startPortsOf } from "./start-ports.ts";

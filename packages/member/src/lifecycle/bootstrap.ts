@@ -14,7 +14,8 @@ import {
 import { compareMinor, newestVersionText, parseVersion, understands } from "@quorate/state";
 import { BootError } from "../data-dir/boot-error.ts";
 import { type BootstrapPlan, newCluster } from "../data-dir/first-log.ts";
-import type { ClusterDirectory, MemberOptions, RemoteCluster, RemoteMember } from "../options.ts";
+import type { ClusterDirectory, MemberOptions, RemoteCluster } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import { memberIdFor } from "../records/ids.ts";
 import { areAttributesTooLong, arePeerUrlsTooLong } from "../records/member-data.ts";
 import type { StartPorts } from "./start-ports.ts";

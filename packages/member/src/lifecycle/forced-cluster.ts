@@ -16,7 +16,8 @@ import type { OpenedLog } from "../data-dir/log-opening.ts";
 import { finalMembership, possibleMemberships } from "../data-dir/logged-state.ts";
 import { removeOwn } from "../data-dir/removing.ts";
 import { jumpEntry } from "../data-dir/revision-jump.ts";
-import type { MemberOptions, RemoteMember } from "../options.ts";
+import type { MemberOptions } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import type { StartPorts } from "./start-ports.ts";
 
 /**

@@ -11,7 +11,7 @@ import {
 import { done, type OrderReply } from "../peer-rpc/orders.ts";
 import { type At, isLed, ofKind, type WaitingReport } from "../peer-rpc/reports.ts";
 import { survey } from "../peer-rpc/survey.ts";
-import type { Sha256 } from "../options.ts";
+import type { Sha256 } from "../data-dir/options.ts";
 import { allSeedPeers } from "./belonging.ts";
 import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
 import { serves, whenAll } from "./serving.ts";

@@ -16,7 +16,7 @@ import type { OrderReply } from "../peer-rpc/orders.ts";
 import { type At, ofKind } from "../peer-rpc/reports.ts";
 import type { DivergentWrites } from "../peer-rpc/branch.ts";
 import { askReport, survey } from "../peer-rpc/survey.ts";
-import type { RemoteMember } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import { covers, haveDiverged, runsStart } from "../running/handshake/divergence.ts";
 import { decideKeep, type KeepPlan, type KeepVerdict, type LeavingMember } from "./keep-verdict.ts";
 import type { Survivor } from "./recover-verdict.ts";

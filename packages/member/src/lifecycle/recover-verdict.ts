@@ -3,9 +3,10 @@ import { connectionFaultOf, quorumOf, ranked, remedyFor, withoutMissing } from "
 import { compareIds, type MemberId, noMember } from "@quorate/base";
 import { handshakeHolder, type HandshakeHolder } from "../peer-rpc/handshake-holders.ts";
 import { byNewestLog } from "../peer-rpc/handshake.ts";
-import { relationOf } from "../peer-rpc/lineage.ts";
+import { relationOf } from "../records/lineage.ts";
 import { type At, type MemberReport, ofKind, type WaitingReport } from "../peer-rpc/reports.ts";
-import type { DroppedLog, RemoteMember } from "../options.ts";
+import type { DroppedLog } from "../records/recoveries.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import { haveDiverged } from "../running/handshake/divergence.ts";
 import { isRecoverySplit, branchOutcomeOf } from "../running/split-brain/decide.ts";
 

@@ -5,7 +5,8 @@ import { done, type OrderReply } from "../peer-rpc/orders.ts";
 import { reach } from "../peer-rpc/reach.ts";
 import { diskErrorText } from "../data-dir/disk-error-text.ts";
 import { removeOwn } from "../data-dir/removing.ts";
-import type { MemberOptions, PeersPort, Sha256 } from "../options.ts";
+import type { MemberOptions, PeersPort } from "../options.ts";
+import type { Sha256 } from "../data-dir/options.ts";
 import { receivedBackup, storedReservation, storeReservation } from "./init-files.ts";
 import type { StartPorts } from "./start-ports.ts";
 

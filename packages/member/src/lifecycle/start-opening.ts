@@ -14,7 +14,7 @@ import { discard, quarantine, unfinishedRestore } from "../data-dir/removing.ts"
 import { writeWitnessFile } from "../data-dir/witness-file.ts";
 import { Storage } from "../data-dir/storage.ts";
 import { storedMember } from "../inspection/stored-member.ts";
-import type { MemberOptions, MemberPorts } from "../options.ts";
+import type { MemberOptions, MemberPorts, MemberStorage } from "../options.ts";
 import { fromJsonValue } from "../records/json.ts";
 import { evictedPeersRows } from "../records/recoveries.ts";
 import { bootstrapRow } from "../records/settings.ts";
@@ -87,7 +87,7 @@ async function quarantineOldFiles(
   logger.log("warn", "quarantined the old files of this member", { reason: idle.text, path });
 }
 
-function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): Promise<Storage> {
+function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): Promise<MemberStorage> {
   const { recovery } = options;
   return Storage.open(options, ports, {
     plan,
@@ -110,7 +110,7 @@ function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): 
  * Opens the directory for etcd's flags or `quorate join`, or returns why it runs no member. `--rejoin` discards a
  * directory that the cluster does not know.
  */
-async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promise<Storage | IdleDirectory> {
+async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promise<MemberStorage | IdleDirectory> {
   const { disk, logger } = ports;
   if (!(await prepareDirectory(options, ports))) return emptyDirectory;
   if (options.removedId !== undefined) return { condition: "ended", text: "it was removed and added again" };
@@ -131,7 +131,7 @@ async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promis
 }
 
 /** Opens the directory for `quorate start`, or returns why it runs no member. Damaged files do not fail the start. */
-async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promise<Storage | IdleDirectory> {
+async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promise<MemberStorage | IdleDirectory> {
   const idle = idleDirectory(options, ports.disk);
   if (idle?.condition !== "empty") await forgetReservation(options, ports.disk);
   try {
@@ -180,7 +180,7 @@ async function lockWithPeers({ dataDir }: MemberOptions, disk: Disk): Promise<Fi
  *
  * @throws DirectoryChanged
  */
-async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<Storage> {
+async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<MemberStorage> {
   const hasPeers = ports.peers !== undefined;
   const lock = hasPeers ? await lockWithPeers(options, ports.disk) : undefined;
   try {
@@ -203,7 +203,7 @@ async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<St
 }
 
 /** Opens or creates the files of a member. It may wait for other machines. @throws BootError with one line for the operator. */
-export async function openMember(options: MemberOptions, ports: MemberPorts): Promise<Storage> {
+export async function openMember(options: MemberOptions, ports: MemberPorts): Promise<MemberStorage> {
   checkAttributes(options);
   try {
     const stored = options.isNameDefault === true ? await storedMember(options, ports) : undefined;

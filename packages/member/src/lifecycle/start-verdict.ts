@@ -11,7 +11,8 @@
 import { invariant, type MemberId } from "@quorate/base";
 import type { JoinerStatus } from "../peer-rpc/rejoin-messages.ts";
 import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-verdict.ts";
-import type { MissingMembers, RemoteCluster, RemoteMember } from "../options.ts";
+import type { MissingMembers, RemoteCluster } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import { emptyWitnessFile, type WitnessFile } from "../data-dir/witness-file.ts";
 
 export type Urls = readonly string[];

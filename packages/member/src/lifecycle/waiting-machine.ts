@@ -11,7 +11,8 @@ import { type At, callersMax, clustersIn, type IdleCondition, type WaitingReport
 import { survey } from "../peer-rpc/survey.ts";
 import type { RemovalMarker } from "../data-dir/removal-marker.ts";
 import { whyNoQuarantine } from "../data-dir/removing.ts";
-import type { LeaseAnswer, MemberOptions, PeersPort, RemoteMember, WaitingHost } from "../options.ts";
+import type { LeaseAnswer, MemberOptions, PeersPort, WaitingHost } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import { fromJson, toJson } from "../records/json.ts";
 import { isAtOneOf } from "./belonging.ts";
 import { hasClusterVersion } from "./bootstrap.ts";

@@ -1,7 +1,7 @@
 /** A *branch* is a timeline with its members. A recovery or a restore can leave two of them, which is a split brain. */
 import type { LogIndex, MemberId } from "@quorate/base";
 import * as v from "valibot";
-import type { RemoteMember } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import {
   boolean,
   count,

@@ -1,7 +1,6 @@
 /** What members tell each other about their disks and timelines. It travels as JSON, with hexadecimal IDs. */
 import { type Fence, type FenceKind, readFence } from "@quorate/api";
 import { type ClusterId, type LogIndex, type MemberId, noMember, parseHexId, type Term } from "@quorate/base";
-import type { Span } from "@quorate/state";
 import * as v from "valibot";
 import type { Incarnation, EntryPosition } from "../data-dir/identity-file.ts";
 import {
@@ -16,6 +15,7 @@ import {
   spans,
   strings,
 } from "../records/json.ts";
+import type { LogSummary } from "../records/lineage.ts";
 import { type Branch, branchSchema } from "./branch.ts";
 
 /** What the sender of a handshake knows about its receiver. */
@@ -41,7 +41,7 @@ export interface Knowledge {
   readonly acknowledged: LogIndex;
 }
 
-export interface Handshake {
+export interface Handshake extends LogSummary {
   /** Names the process of the sender. Each of its Raft connections has this text too. */
   readonly runId: string;
   /** The version of Quorate that the sender runs. */
@@ -49,7 +49,6 @@ export interface Handshake {
   /** Later handshakes of a process have higher numbers. */
   readonly serial: number;
   readonly clusterId: ClusterId;
-  readonly id: MemberId;
   readonly name: string;
   readonly zone: string;
   readonly peerUrls: readonly string[];
@@ -58,22 +57,13 @@ export interface Handshake {
   readonly isPublished: boolean;
   /** Whether the sender has applied the publication of `disk`. */
   readonly isConfirmed: boolean;
-  readonly term: Term;
-  readonly lead: MemberId;
-  readonly commit: LogIndex;
-  readonly commitTerm: Term;
-  readonly applied: LogIndex;
-  readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  readonly revision: number;
   /** Whether clients have written keys, leases, users or roles. */
   readonly hasWrites: boolean;
   /** The last entry of a forced start or a recovery. Without one, it is 1 for a restored backup, and 0 otherwise. */
   readonly bootstrapIndex: LogIndex;
   /** The end of the log. For a copy that is still catching up, the end of the log that it needs. */
   readonly reach: EntryPosition;
-  /** The lineage, up to `lastIndex`. */
-  readonly spans: readonly Span[];
   /** The voters as applied, and after all entries of the log. */
   readonly voters: readonly MemberId[];
   readonly laterVoters: readonly MemberId[];

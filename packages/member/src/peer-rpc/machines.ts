@@ -15,9 +15,9 @@ import type {
   IdentityAnswer,
   MemberPorts,
   RemoteCluster,
-  RemoteMember,
   RemoteVersions,
 } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import { toJson } from "../records/json.ts";
 import type { LeftUrls } from "./left-urls.ts";
 import { type OutdatedAnswer, outdatedSenderOf } from "./outdated.ts";

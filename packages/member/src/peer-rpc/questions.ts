@@ -6,7 +6,7 @@ import type { Explained, KvErrorCode } from "@quorate/api";
 import { answered, type Asked, fromHex, type MemberId, toHex } from "@quorate/base";
 import * as v from "valibot";
 import type { Floor } from "../data-dir/identity-file.ts";
-import type { DroppedLog } from "../options.ts";
+import type { DroppedLog } from "../records/recoveries.ts";
 import {
   boolean,
   count,

@@ -1,7 +1,8 @@
 /** What a machine says about itself on its peer port. `quorate start`, `init` and `recover` decide by these reports. */
 import { type Deadlines, type MemberId, noMember } from "@quorate/base";
 import * as v from "valibot";
-import type { KeyTrust, RemoteCluster, RemoteMember } from "../options.ts";
+import type { KeyTrust, RemoteCluster } from "../options.ts";
+import type { RemoteMember } from "../data-dir/options.ts";
 import {
   boolean,
   count,

@@ -2,16 +2,30 @@
 import type { MemberId } from "@quorate/base";
 import { memberKey, type ExtensionRow, profileKind, type StateMachine } from "@quorate/state";
 import * as v from "valibot";
-import type { MemberOptions, Reserve } from "../options.ts";
 import { ownFeatures } from "./features.ts";
 import { fromJson, type JsonSchema, maybe, object, toJson } from "./json.ts";
+
+/** The policy gives a `spare` a vote when the cluster needs one. Only an operator gives one to a `standby`. */
+export type Reserve = "spare" | "standby";
+
+/** The settings that a member publishes in its profile. */
+export interface ProfileOptions {
+  /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
+  readonly zone?: string;
+  /** Its client port requires certificates. */
+  readonly requiresCertificates?: boolean;
+  /** Returns the names in its certificates for the peer port, as `PeerCaller` has them. A renewal can change them. */
+  readonly certificateNames?: (() => readonly string[]) | undefined;
+  /** What this member is while it has no vote. Undefined with etcd's flags, where the policy leaves it alone. */
+  readonly reserve?: Reserve | undefined;
+}
 
 export interface Profile {
   /** The member's zone. If it is empty, the member counts as a zone of its own. */
   readonly zone: string;
   readonly features: readonly string[];
   readonly reserve?: Reserve | undefined;
-  /** See `MemberOptions` for this field and the next. A stored profile may lack both. */
+  /** See `ProfileOptions` for this field and the next. A stored profile may lack both. */
   readonly requiresCertificates?: boolean | undefined;
   readonly certificateNames?: readonly string[] | undefined;
 }
@@ -28,7 +42,7 @@ const profileSchema: JsonSchema<Profile> = object({
 });
 
 /** Returns the row with the profile of this member. */
-export function profileRow(localId: MemberId, options: MemberOptions): ExtensionRow {
+export function profileRow(localId: MemberId, options: ProfileOptions): ExtensionRow {
   const { zone = "", reserve, requiresCertificates } = options;
   const certificateNames = options.certificateNames?.();
   const profile: Profile = { zone, features: ownFeatures, reserve, requiresCertificates, certificateNames };

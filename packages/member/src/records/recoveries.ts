@@ -2,7 +2,6 @@
 import { type LogIndex, type MemberId, parseHexId } from "@quorate/base";
 import { type ExtensionRow, type ExtensionState, restoredFromKey, type Span } from "@quorate/state";
 import * as v from "valibot";
-import type { DroppedLog } from "../options.ts";
 import {
   count,
   fromJson,
@@ -15,6 +14,17 @@ import {
   spans,
   toJson,
 } from "./json.ts";
+
+/** The log of another branch, as far as an operator has seen it and has agreed to drop it. */
+export interface DroppedLog {
+  readonly clusterId: bigint;
+  readonly bootstrapIndex: number;
+  readonly revision: number;
+  /** The end of its lineage. */
+  readonly spans: readonly Span[];
+  /** Members that have not answered, and cannot have committed anything that the operator has not seen. */
+  readonly absent: readonly MemberId[];
+}
 
 type Rows = Pick<ExtensionState, "get">;
 

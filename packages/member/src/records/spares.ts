@@ -13,7 +13,7 @@ import type { MemberId } from "@quorate/base";
 import { memberKey, type ExtensionRow, spareKind, type StateMachine } from "@quorate/state";
 import { isPendingVoter } from "./pending-voters.ts";
 import { profileOf } from "./profiles.ts";
-import type { Reserve } from "../options.ts";
+import type { Reserve } from "./profiles.ts";
 import { settingsOf } from "./settings.ts";
 
 type State = Pick<StateMachine, "membership" | "extension">;

@@ -4,7 +4,8 @@ import type { ClusterMembership } from "@quorate/state";
 import type { LeftUrls } from "../peer-rpc/left-urls.ts";
 import type { Machines } from "../peer-rpc/machines.ts";
 import type { Storage } from "../data-dir/index.ts";
-import type { ClusterDirectory, MemberObserver, MemberOptions, PeerLink } from "../options.ts";
+import type { ClusterDirectory, MemberOptions, PeerLink } from "../options.ts";
+import type { MemberObserver } from "../data-dir/options.ts";
 import type { RequestIds } from "../records/ids.ts";
 
 /** The `MemberContext` without the identity. The identity is created from this. */

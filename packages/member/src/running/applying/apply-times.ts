@@ -1,6 +1,6 @@
 import type { CallPeer, Clock } from "@quorate/base";
 import { type RaftRequest, RequestKind } from "@quorate/state";
-import type { MemberObserver } from "../../options.ts";
+import type { MemberObserver } from "../../data-dir/options.ts";
 
 /** Number of puts that share one clock reading. */
 const putsPerReading = 16;

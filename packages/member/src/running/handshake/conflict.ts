@@ -1,7 +1,7 @@
 /** Decides from two handshakes whether their members may exchange Raft messages. Both members get the same result. */
 import type { LogIndex } from "@quorate/base";
 import { type Handshake, isBlank } from "../../peer-rpc/handshake.ts";
-import { areBootstrappedApart, type LogRelation, relationOf } from "../../peer-rpc/lineage.ts";
+import { areBootstrappedApart, type LogRelation, relationOf } from "../../records/lineage.ts";
 import { partedByRecovery } from "./divergence.ts";
 
 /** Why two members must not exchange Raft messages, as one of them sees it. Several reasons can hold. */

@@ -1,9 +1,9 @@
 /** Tells from two handshakes whether their logs have diverged, and where. Nothing here decides who goes on. */
 import type { LogIndex } from "@quorate/base";
 import { isBlank } from "../../peer-rpc/handshake.ts";
-import { areBootstrappedApart, differAt, type LogSummary, forkPointIndex, relationOf } from "../../peer-rpc/lineage.ts";
+import { areBootstrappedApart, differAt, type LogSummary, forkPointIndex, relationOf } from "../../records/lineage.ts";
 import type { EntryPosition } from "../../data-dir/identity-file.ts";
-import type { DroppedLog } from "../../options.ts";
+import type { DroppedLog } from "../../records/recoveries.ts";
 import type { Only } from "./fields.ts";
 
 type Log = LogSummary &

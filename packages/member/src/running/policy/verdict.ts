@@ -14,7 +14,7 @@
  */
 import { areCut, type LayoutMember, nameOrId, layoutNamesOf, podAt, type Tolerance, toleranceOf } from "@quorate/api";
 import { durationText, type MemberId, plural } from "@quorate/base";
-import type { Reserve } from "../../options.ts";
+import type { Reserve } from "../../records/profiles.ts";
 import type { Settings } from "../../records/settings.ts";
 import { largestOdd, votersInZoneOf, spread } from "../../records/spreading.ts";
 

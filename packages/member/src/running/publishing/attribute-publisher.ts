@@ -3,7 +3,7 @@ import { errorText, hexId, sleepOn } from "@quorate/base";
 import { goString, type ExtensionChange, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
 import type { Leadership } from "../elections/leadership.ts";
-import { excludesV2Requests, memberVersions, needsV2Requests } from "../versions/member-versions.ts";
+import { excludesV2Requests, memberVersions, needsV2Requests } from "../member-versions.ts";
 import type { Requests } from "../requests/requests.ts";
 
 const joinPollMs = 20;

@@ -3,7 +3,8 @@ import { type LogIndex, type MemberId, noMember, sleepOn, type Term } from "@quo
 import type { Handshake } from "../../peer-rpc/handshake.ts";
 import { done, type OrderReply, type Seen } from "../../peer-rpc/orders.ts";
 import { confirmMs } from "../../peer-rpc/reports.ts";
-import type { DroppedLog, RecoverySettings } from "../../options.ts";
+import type { DroppedLog } from "../../records/recoveries.ts";
+import type { RecoverySettings } from "../../options.ts";
 import { dropsRow } from "../../records/recoveries.ts";
 import type { MemberContext } from "../context.ts";
 import type { SelfStop } from "../stop-reason.ts";

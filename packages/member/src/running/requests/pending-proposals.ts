@@ -1,6 +1,6 @@
 import { KvError, unproposed } from "@quorate/api";
 import { type CallPeer, type Clock, IntegerMap, invariant, type Lane, type Scheduler, type Term } from "@quorate/base";
-import type { MemberObserver } from "../../options.ts";
+import type { MemberObserver } from "../../data-dir/options.ts";
 import type { RequestIds } from "../../records/ids.ts";
 import type { Author } from "./author.ts";
 import { hasGivenUp, type WriteCaller } from "./caller.ts";

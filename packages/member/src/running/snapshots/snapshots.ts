@@ -18,7 +18,7 @@ import { segmentBytesDefault } from "@quorate/wal";
 import { framedSnapshots } from "../../records/features.ts";
 import type { Applier } from "../applying/applier.ts";
 import type { MemberContext } from "../context.ts";
-import { firstWithoutV2Requests, isProvisional } from "../versions/member-versions.ts";
+import { firstWithoutV2Requests, isProvisional } from "../member-versions.ts";
 import { JointGuard } from "../membership/3-proposal/joint-guard.ts";
 import type { Requests } from "../requests/requests.ts";
 import { SentSnapshots } from "./sent-snapshots.ts";

@@ -3,7 +3,7 @@ import { type OperatorAction, remedyFor, shellWord, withoutMissing } from "@quor
 import { type LogIndex, noMember } from "@quorate/base";
 import { handshakeHolder } from "../../peer-rpc/handshake-holders.ts";
 import { byNewestLog, type Handshake, isBlank, isEmpty } from "../../peer-rpc/handshake.ts";
-import { lastCommonRevision } from "../../peer-rpc/lineage.ts";
+import { lastCommonRevision } from "../../records/lineage.ts";
 import type { DivergedMember } from "../../peer-rpc/reports.ts";
 import { adviseOther, adviseSelf } from "../../data-dir/own-machine.ts";
 import type { CoreContext } from "../core-context.ts";

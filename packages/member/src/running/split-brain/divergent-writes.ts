@@ -5,7 +5,7 @@ import { decodeKeyValue, revisionBound } from "@quorate/mvcc";
 import type { Entry } from "@quorate/raft";
 import { isByOperator, parseRaftRequest, RequestKind } from "@quorate/state";
 import type { Handshake } from "../../peer-rpc/handshake.ts";
-import { lastCommonRevision } from "../../peer-rpc/lineage.ts";
+import { lastCommonRevision } from "../../records/lineage.ts";
 import type { DivergentWrites } from "../../peer-rpc/branch.ts";
 import { isWriteEntry } from "../../data-dir/client-entries.ts";
 import { readOnlyTablesOf, rowsOf } from "../../data-dir/database.ts";

@@ -9,7 +9,7 @@ import {
   type SemanticVersion,
 } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { memberVersions, needsV2Requests } from "./member-versions.ts";
+import { memberVersions, needsV2Requests } from "../member-versions.ts";
 import type { Requests } from "../requests/requests.ts";
 
 const intervalMs = 4000;

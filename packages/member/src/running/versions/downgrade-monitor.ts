@@ -2,7 +2,7 @@ import { membershippb } from "@quorate/api";
 import { errorText } from "@quorate/base";
 import { anonymous, compareMinor, parseVersion, RequestKind } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
-import { memberVersions } from "./member-versions.ts";
+import { memberVersions } from "../member-versions.ts";
 import type { Requests } from "../requests/requests.ts";
 
 /** As leader, ends a downgrade when all members run the target version. */

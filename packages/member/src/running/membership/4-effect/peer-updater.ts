@@ -1,7 +1,7 @@
 import { hexId, LogLimit, type MemberId } from "@quorate/base";
 import type { MembershipEffect } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
-import type { RemoteMember } from "../../../options.ts";
+import type { RemoteMember } from "../../../data-dir/options.ts";
 
 const effectMessages = {
   added: "added member",

@@ -1,5 +1,5 @@
 import { hexId, type Job, type MemberId } from "@quorate/base";
-import type { RemoteMember } from "../../../options.ts";
+import type { RemoteMember } from "../../../data-dir/options.ts";
 import type { MemberContext } from "../../context.ts";
 
 /** A removed member always runs for this time, so that the others can learn the new commit index from it. */

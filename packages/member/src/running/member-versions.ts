@@ -1,6 +1,6 @@
 import type { Wait } from "@quorate/base";
 import { compareMinor, parseVersion, reportedVersion, type SemanticVersion } from "@quorate/state";
-import type { MemberContext } from "../context.ts";
+import type { MemberContext } from "./context.ts";
 
 /** The first version that understands v3 requests for member attributes and the cluster version. */
 const firstWithV3Requests: SemanticVersion = { major: 3, minor: 5, patch: 0 };

@@ -1,13 +1,20 @@
 /** Compares two logs by their lineages. */
-import type { LogIndex } from "@quorate/base";
+import type { LogIndex, MemberId, Term } from "@quorate/base";
 import { isByOperator, type Span } from "@quorate/state";
-import type { Handshake } from "./handshake.ts";
 
-/** The part of a handshake that describes the log. */
-export type LogSummary = Pick<
-  Handshake,
-  "id" | "lead" | "term" | "commit" | "commitTerm" | "applied" | "lastIndex" | "revision" | "spans"
->;
+/** Describes the log of a member. It is part of each handshake. */
+export interface LogSummary {
+  readonly id: MemberId;
+  readonly term: Term;
+  readonly lead: MemberId;
+  readonly commit: LogIndex;
+  readonly commitTerm: Term;
+  readonly applied: LogIndex;
+  readonly lastIndex: LogIndex;
+  readonly revision: number;
+  /** The lineage, up to `lastIndex`. */
+  readonly spans: readonly Span[];
+}
 
 export type LogRelation =
   /** Raft must not mix these logs. They differ from `index` on, or earlier. */
@@ -98,7 +105,7 @@ const maybeSame = (a: Span, b: Span): boolean =>
  * After a recovery, two branches count the same terms. So a term that follows a recovery of only one log needs equal marks.
  * A term has no mark yet just after its election, or while a member installs a snapshot of it.
  */
-export function forkPointIndex(a: Pick<Handshake, "spans">, b: Pick<Handshake, "spans">): LogIndex {
+export function forkPointIndex(a: Pick<LogSummary, "spans">, b: Pick<LogSummary, "spans">): LogIndex {
   let end = 0;
   let isInDoubt = false;
   const terms = new Set([...a.spans, ...b.spans].map(({ term }) => term));
