@@ -9,10 +9,14 @@ const layers = [
   ["api"],
   ["raft", "mvcc"],
   ["state", "wal", "backend", "watch"],
-  ["member", "platform"],
+  ["datadir"],
+  ["member"],
+  ["machine"],
+  ["platform"],
   ["calls", "locks", "grpc", "peer", "client"],
-  ["keys"],
+  ["keys", "config"],
   ["server", "proxy", "doctor", "backup"],
+  ["daemon"],
   ["console", "hosted"],
   ["cli", "sim", "crash", "history"],
 ];
@@ -24,42 +28,48 @@ for (const layer of layers) {
 below.raft = ["base"]; // The Raft algorithm needs nothing else.
 below.calls = ["base", "api"]; // Knows no transport and no member.
 below.grpc = ["base"]; // Knows nothing about etcd.
+below.config = ["base", "platform"]; // Only reads flags, variables and files.
 below.client = ["base", "api", "grpc", "platform"]; // Users install it without the server.
 below.keys = ["base", "api", "platform", "client"]; // Knows only etcd's API.
 below.proxy = ["base", "api", "platform", "calls", "grpc", "client"]; // Knows no member, only etcd's API.
-below.doctor = ["base", "api", "mvcc", "backend", "member", "platform", "client"]; // Sees a cluster from outside.
+below.doctor = ["base", "api", "mvcc", "backend", "datadir", "platform", "client"]; // Sees a cluster from outside.
 below.backup = ["base", "api", "mvcc", "state", "backend", "platform", "client", "keys"]; // Knows etcd's API and database file.
 below.console = ["base", "api", "client", "keys", "doctor"]; // Knows no member, only etcd's API.
 below.history = ["base"]; // Checks recordings of any etcd.
 below.sim.push("history");
 below.crash.push("sim"); // For the model of the store.
 
-/** The folders and files of `member` and `server`, from the bottom. Each imports only from the lines before its own. */
+/** The folders and files of the larger packages, from the bottom. Each imports only from the lines before its own. */
 const rooms = {
-  "packages/member/src": ["options", "records", "data-dir", "peer-rpc", "running inspection", "lifecycle", "index"],
-  "packages/member/src/running": [
+  "packages/datadir/src": ["options", "records", "files", "inspection", "index"],
+  "packages/member/src": [
+    "options",
+    "peer-rpc",
     "core-context raft-config stop-reason",
-    "handshake",
-    "fencing",
-    "split-brain",
     "identity",
     "context",
-    "elections",
+    "elections member-versions",
     "requests",
-    "membership versions recovery leases space",
-    "joining publishing",
-    "addresses",
-    "applying seed-peers",
+    "membership leases",
+    "applying",
     "snapshots",
-    "operations",
-    "loop policy",
+    "loop controllers",
     "parts",
     "messages",
     "member",
+    "index",
   ],
-  "packages/member/src/running/membership": ["advice", "facts", "2-decision", "3-proposal", "1-request 4-effect"],
+  "packages/member/src/identity": ["handshake", "fencing", "split-brain", "identity"],
+  "packages/member/src/controllers": [
+    "versions recovery space",
+    "joining publishing",
+    "addresses",
+    "seed-peers",
+    "operations",
+    "policy",
+  ],
+  "packages/member/src/membership": ["advice", "facts", "2-decision", "3-proposal", "1-request 4-effect"],
   "packages/server/src": [
-    "flags",
     "network",
     "http",
     "audit auth tls disk traffic background-jobs gateway discovery",
@@ -69,14 +79,14 @@ const rooms = {
     "services endpoints",
     "listeners",
     "boot",
-    "server start join",
-    "process",
+    "server",
     "index",
   ],
+  "packages/daemon/src": ["start join", "process", "index"],
 };
 
 /** These packages compile without Node's types. */
-const core = "^packages/(base|api|raft|mvcc|state|wal|backend|watch|member)/";
+const core = "^packages/(base|api|raft|mvcc|state|wal|backend|watch|datadir|member|machine)/";
 /** Files for tests and benchmarks only. */
 const testCode = "\\.test\\.ts$|/(testing|conformance|test|testdata|fixtures)/";
 /** Files that other packages may import: index.ts, helpers for tests, and the other entries in a package.json. */
@@ -85,14 +95,14 @@ const entryPoints = `^packages/(${[
   "[^/]+/(src/)?(testing|conformance)/.*",
   "(api|client)/src/protocol\\.ts",
   "base/src/release\\.ts",
-  "server/src/start/seed-peers\\.ts",
   "client/src/concurrency/queue-rules\\.ts",
   "client/src/typed/(input|tls-settings)\\.ts",
+  "config/src/(version|yaml)\\.ts",
+  "daemon/src/(join/index|start/index|start/seed-peers)\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
   "keys/src/difference\\.ts",
   "platform/src/(cluster-key/index|code-cache|followed-file|log-output|names/index|part-files|small-files|tcp|tls/(names|pem|renewed-ca))\\.ts",
-  "server/src/(flags/version|join/index|start/index)\\.ts",
 ].join("|")})$`;
 
 function roomRules([folder, lines]) {
@@ -131,8 +141,8 @@ module.exports = {
       name: "one-door",
       comment: "ask split-brain/decide.ts, which has the order of the rules",
       severity: "error",
-      from: { pathNot: [testCode, "^packages/member/src/running/split-brain/decide\\.ts$"] },
-      to: { path: "^packages/member/src/running/(fencing|split-brain)/[^/]+-rules\\.ts$" },
+      from: { pathNot: [testCode, "^packages/member/src/identity/split-brain/decide\\.ts$"] },
+      to: { path: "^packages/member/src/identity/(fencing|split-brain)/[^/]+-rules\\.ts$" },
     },
     {
       name: "known-package",

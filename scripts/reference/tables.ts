@@ -1,6 +1,7 @@
 /** The tables of the documents that come from tables in the code. */
 import { findingCodes } from "@quorate/doctor";
-import { ownFlags, ownMetrics, variableOf } from "@quorate/server";
+import { ownFlags, variableOf } from "@quorate/config";
+import { ownMetrics } from "@quorate/server";
 import { invariants } from "@quorate/sim";
 import type { Table } from "./markdown.ts";
 

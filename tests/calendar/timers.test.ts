@@ -1,7 +1,7 @@
 /** Node fires a timer above 24.8 days at once, with a warning. So these programs get 2,000 hours for their durations. */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { serverFlags } from "@quorate/server/testing";
+import { serverFlags } from "@quorate/config";
 import { Operator } from "../backup/support.ts";
 import { KeyCluster, secured } from "../e2e/support/key-cluster.ts";
 import { clientOfTest } from "../library/support.ts";

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { metricsText, newMetrics } from "@quorate/backup";
-import { load } from "@quorate/server/testing";
+import { load } from "@quorate/config/testing";
 import { afterEach, expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import {

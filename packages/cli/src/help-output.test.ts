@@ -1,5 +1,5 @@
 import { MemoryDisk } from "@quorate/base/testing";
-import { runServer } from "@quorate/server";
+import { runServer } from "@quorate/daemon";
 import { expect, test } from "vitest";
 import { runCtl } from "./ctl/main.ts";
 import { fitHelp } from "./help-output.ts";

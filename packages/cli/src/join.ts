@@ -1,8 +1,8 @@
 /** The command `quorate join`. */
 import { cleanSetting, settingItems } from "@quorate/base";
 import { EndpointError, parseEndpoint, type User } from "@quorate/client";
-import { runServer } from "@quorate/server";
-import { joinHooks, type ClusterJoinRequest } from "@quorate/server/join";
+import { runServer } from "@quorate/daemon";
+import { type ClusterJoinRequest, joinHooks } from "@quorate/daemon/join";
 import { printHelp, printUsageError } from "./help-output.ts";
 import { memberUsage } from "./member-usage.ts";
 import { warnOfStrayCharacters } from "./pflag.ts";

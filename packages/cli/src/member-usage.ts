@@ -1,5 +1,5 @@
 /** How the start modes of a member print their help and the errors of their command line. */
-import type { UsageOutput } from "@quorate/server";
+import type { UsageOutput } from "@quorate/daemon";
 import { type HelpIo, printHelp, printUsageError } from "./help-output.ts";
 import { processStreams } from "./process-streams.ts";
 import { flagSuggestion } from "./suggestion.ts";

@@ -13,7 +13,7 @@ import {
   saveNewKey,
 } from "@quorate/platform/cluster-key";
 import { RotatingFile } from "@quorate/platform/testing";
-import { noteDirectory } from "@quorate/server/testing";
+import { noteDirectory } from "@quorate/daemon/testing";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { loadPlan } from "./dev/folder.ts";
 

@@ -1,4 +1,4 @@
-import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/version";
+import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/config/version";
 import type { Option } from "./pflag.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
 

@@ -1,5 +1,5 @@
 import { MemoryDisk } from "@quorate/base/testing";
-import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/server/version";
+import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/config/version";
 import { expect, test } from "vitest";
 import { runCtl } from "./ctl/main.ts";
 import { FakeIo } from "./testing/fake-io.ts";

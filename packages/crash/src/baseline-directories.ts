@@ -1,5 +1,5 @@
 import { VirtualClock } from "@quorate/base/testing";
-import { openMember } from "@quorate/member";
+import { openMember } from "@quorate/machine";
 import type { HardState } from "@quorate/raft";
 import type { Baseline } from "./damage.ts";
 import type { CrashImage } from "./disk-image.ts";

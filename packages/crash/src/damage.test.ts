@@ -1,6 +1,6 @@
 /** Damaged directories. `npm run crash-explorer -- --full` tries every bit. */
 import { VirtualClock } from "@quorate/base/testing";
-import { openMember } from "@quorate/member";
+import { openMember } from "@quorate/machine";
 import { decodeEntry, encodeEntry, EntryType, newEntry } from "@quorate/raft";
 import { readRecords, RecordType, Wal } from "@quorate/wal";
 import { beforeAll, describe, expect, test } from "vitest";

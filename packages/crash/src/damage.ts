@@ -14,7 +14,8 @@
 import { checkDatabase } from "@quorate/backend";
 import { equalBytes, InvariantError } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
-import { BootError, openMember, Storage } from "@quorate/member";
+import { BootError, Storage } from "@quorate/datadir";
+import { openMember } from "@quorate/machine";
 import type { HardState } from "@quorate/raft";
 import type { CrashImage } from "./disk-image.ts";
 import { RecordingDisk } from "./recording-disk.ts";

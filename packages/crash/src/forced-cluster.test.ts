@@ -1,6 +1,7 @@
 /** `--force-new-cluster` that a power cut ends. */
 import { VirtualClock } from "@quorate/base/testing";
-import { Member, type MemberOptions, openMember } from "@quorate/member";
+import { Member, type MemberOptions } from "@quorate/member";
+import { openMember } from "@quorate/machine";
 import { describe, expect, test } from "vitest";
 import { longTailBaseline, stoppedBaseline } from "./baseline-directories.ts";
 import { CrashPoints } from "./crash-points.ts";

@@ -1,6 +1,8 @@
 import { invariant, type LogIndex, type MemberId, type Term, utf8Encode } from "@quorate/base";
 import type { VirtualClock } from "@quorate/base/testing";
-import { Member, openMember, type MemberStopReason, Storage } from "@quorate/member";
+import { Member, type MemberStopReason } from "@quorate/member";
+import { openMember } from "@quorate/machine";
+import { Storage } from "@quorate/datadir";
 import { type Message, MessageType, newMessage } from "@quorate/raft";
 import { GuaranteeLog, type Guarantees } from "./guarantees.ts";
 import type { LogCommand } from "./log-commands.ts";

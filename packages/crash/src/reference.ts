@@ -1,6 +1,7 @@
 import { invariant, type LogIndex, type MemberId, toHex } from "@quorate/base";
 import type { VirtualClock } from "@quorate/base/testing";
-import { Member, openMember } from "@quorate/member";
+import { Member } from "@quorate/member";
+import { openMember } from "@quorate/machine";
 import { MessageType, newMessage, type Snapshot } from "@quorate/raft";
 import { KeyValueModel } from "@quorate/sim";
 import { encodeV2Store } from "@quorate/state";

@@ -3,14 +3,9 @@ import { createHash } from "node:crypto";
 import { Backend, checkDatabase } from "@quorate/backend";
 import { DiskError, hexId, silentLogger } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
-import {
-  type MemberOptions,
-  newCluster,
-  openMember,
-  restoreBackup,
-  type RestoreOptions,
-  type RestorePorts,
-} from "@quorate/member";
+import type { MemberOptions } from "@quorate/member";
+import { newCluster, restoreBackup, type RestoreOptions, type RestorePorts } from "@quorate/datadir";
+import { openMember } from "@quorate/machine";
 import { beforeAll, describe, expect, test } from "vitest";
 import { stoppedBaseline } from "./baseline-directories.ts";
 import { CrashPoints } from "./crash-points.ts";

@@ -9,15 +9,8 @@ import {
   SeededRandom,
   silentLogger,
 } from "@quorate/base";
-import {
-  type ClusterDirectory,
-  clusterIdFor,
-  memberIdFor,
-  type MemberOptions,
-  type MemberPorts,
-  type PeerLink,
-  type RemoteCluster,
-} from "@quorate/member";
+import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink, RemoteCluster } from "@quorate/member";
+import { clusterIdFor, memberIdFor } from "@quorate/datadir";
 import type { Message } from "@quorate/raft";
 
 export const dataDir = "/data";

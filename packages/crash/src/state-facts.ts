@@ -1,5 +1,5 @@
 import { crc32cUpdate, emptyBytes, hexId, toHex, utf8Encode } from "@quorate/base";
-import type { Storage } from "@quorate/member";
+import type { Storage } from "@quorate/datadir";
 import { confStateText } from "@quorate/raft";
 import { encodeMemberJson } from "@quorate/state";
 import type { VirtualClock } from "@quorate/base/testing";

@@ -14,7 +14,7 @@ import {
   type StartMode,
 } from "@quorate/api";
 import { type FreeSpace, hexId, type MemberId } from "@quorate/base";
-import { type DirectoryHolder, type DirectoryInspection, isUnreadable, partsOf } from "@quorate/member";
+import { type DirectoryHolder, type DirectoryInspection, isUnreadable, partsOf } from "@quorate/datadir";
 import { counted, type DoctorReport, type Step } from "./finding.ts";
 
 export interface ExaminedDirectory extends DirectoryInspection {

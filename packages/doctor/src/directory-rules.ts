@@ -20,7 +20,7 @@ import {
   type LogFacts,
   partsOf,
   type Unreadable,
-} from "@quorate/member";
+} from "@quorate/datadir";
 import {
   choiceSteps,
   type ExaminedDirectory,

@@ -1,5 +1,6 @@
 import { InputError } from "@quorate/client";
-import { type CompleteFlags, type StartHooks, readCommand, type ServerCommand } from "@quorate/server";
+import { type CompleteFlags, readCommand, type ServerCommand } from "@quorate/config";
+import type { StartHooks } from "@quorate/server";
 
 type Serve = Extract<ServerCommand, { kind: "serve" }>;
 

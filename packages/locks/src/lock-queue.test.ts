@@ -22,7 +22,7 @@ import {
   newDeleteRangeRequest,
 } from "@quorate/api";
 import { emptyBytes, type LeaseId, toLeaseId, utf8Decode, utf8Encode } from "@quorate/base";
-import { anonymous } from "@quorate/member";
+import { anonymous } from "@quorate/state";
 import { decodeKeyValue, valueOf } from "@quorate/mvcc";
 import { ServedMember, type TestCall } from "@quorate/server/testing";
 import { getEventListeners } from "node:events";

@@ -3,7 +3,7 @@ import type { Unsynced } from "@quorate/base/testing";
 import { valueOf } from "@quorate/mvcc";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tests/support/scale.ts";
-import type { Member } from "./running/member.ts";
+import type { Member } from "./member.ts";
 import { MemoryCluster } from "./testing/cluster.ts";
 
 /** Keeps unsynced operations up to a random point, where a write may be torn. */

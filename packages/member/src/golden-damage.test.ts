@@ -12,8 +12,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
+import { BootError } from "@quorate/datadir";
 import { copyGoldenSnapshot, type GoldenVersion, Scope, unpackGolden } from "../../../tests/support/index.ts";
-import { BootError } from "./data-dir/boot-error.ts";
 import { GoldenBoot } from "./testing/golden.ts";
 
 /** The data directory `single` has a Raft snapshot at index 401, a newer database, and a log that starts at index 1. */

@@ -1,5 +1,6 @@
 import { hexId } from "@quorate/base";
 import { afterAll, describe, expect, test } from "vitest";
+import type { Storage } from "@quorate/datadir";
 import {
   goldenManifest,
   type GoldenVersion,
@@ -17,7 +18,6 @@ import {
   goldenMembers,
   keysAt,
 } from "./testing/golden.ts";
-import type { Storage } from "./data-dir/storage.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());

@@ -1,84 +1,73 @@
+export type { ApplyListener } from "./applying/applier.ts";
+export { shutdownLimits } from "./controllers/policy/shutdown-limits.ts";
+export { provisionalVersion } from "./controllers/versions/cluster-version-monitor.ts";
 export {
-  type BackupContent,
-  BootError,
-  type BootstrapPlan,
-  diskErrorText,
-  defragmentFile,
-  hashOfFile,
-  inspectBackup,
-  MigrationError,
-  migrateStorage,
-  type NewCluster,
-  newCluster,
-  clockRevision,
-  isRecentRevision,
-  restoredRevisionMax,
-  revisionGap,
-  type OfflinePorts,
-  restoreBackup,
-  RestoreError,
-  type RestoreOptions,
-  type RestorePorts,
-  verifyBackup,
-  quarantinedIn,
-  Storage,
-  missingVolume,
-  toBootError,
-  adviseOther,
-  adviseSelf,
-  whyNoQuarantine,
-} from "./data-dir/index.ts";
-export type { DatabaseFacts } from "./inspection/database-facts.ts";
-export { clusterIdOf, forkOf } from "./inspection/forks.ts";
-export { type DirectoryHolder, holdersOf } from "./inspection/holders.ts";
-export {
-  type DirectoryInspection,
-  inspectDirectory,
-  isUnreadable,
-  type LogFacts,
-  partsOf,
-  type Unreadable,
-} from "./inspection/inspection.ts";
-export { salvageBackup } from "./inspection/salvage.ts";
-export { loggedMemberId, type StoredMember, storedMember } from "./inspection/stored-member.ts";
-export { ownFeatures } from "./records/features.ts";
-export { clusterIdFor, memberIdFor } from "./records/ids.ts";
-export { handshakeFence } from "./peer-rpc/handshake.ts";
-export { leasePaths } from "./peer-rpc/lease-paths.ts";
-export { checkedPeerUrls } from "./records/member-data.ts";
-export { isSpare, isStandby } from "./records/spares.ts";
-export { asRequested, isPendingVoter } from "./records/pending-voters.ts";
-export { profileOf, zoneOf } from "./records/profiles.ts";
-export * from "./lifecycle/index.ts";
-export { Member } from "./running/member.ts";
-export type { MemberStopReason } from "./running/stop-reason.ts";
+  covers,
+  hasDivergentWrites,
+  haveDiverged,
+  listsMember,
+  runsStart,
+  shareMachine,
+} from "./identity/handshake/divergence.ts";
+export { branchOutcomeOf, isRecoverySplit } from "./identity/split-brain/decide.ts";
+export { keysText, writesText } from "./identity/split-brain/divergent-writes.ts";
+export { Member } from "./member.ts";
+export type { ChangeCaller } from "./membership/3-proposal/change-queue.ts";
+export { drainLimitMs } from "./membership/3-proposal/removal-notice.ts";
 export type {
   ClusterDirectory,
   IdentityAnswer,
   Joiner,
+  KeyTrust,
   LeaseAnswer,
   MemberOptions,
   MemberPorts,
   MemberStorage,
+  MissingMembers,
   OutgoingDatabase,
+  PeerCaller,
   PeerLink,
   PeersPort,
   PromoteAnswer,
+  RecoverySettings,
   RemoteCluster,
-  RemoteVersions,
-  SameUrls,
   WaitingHost,
 } from "./options.ts";
-export type { MemberObserver, RemoteMember } from "./data-dir/options.ts";
-export type { ApplyListener } from "./running/applying/applier.ts";
-export { type Author, newAuthor, type Proposer } from "./running/requests/author.ts";
-export { patientCaller, type WriteCaller } from "./running/requests/caller.ts";
-export type { ChangeCaller } from "./running/membership/3-proposal/change-queue.ts";
-export type { ReadWaiter } from "./running/requests/reads.ts";
-export type { Waiter } from "./running/requests/pending-proposals.ts";
-export { anonymous, type Requester } from "@quorate/state";
-export type { PeerCaller } from "./options.ts";
-export { bootstrapRow, compactsNearQuota } from "./records/settings.ts";
-export { drainLimitMs } from "./running/membership/3-proposal/removal-notice.ts";
-export { provisionalVersion } from "./running/versions/cluster-version-monitor.ts";
-export { shutdownLimits } from "./running/policy/shutdown-limits.ts";
+export type { Branch, DivergentWrites } from "./peer-rpc/branch.ts";
+export { handshakeHolder, type HandshakeHolder } from "./peer-rpc/handshake-holders.ts";
+export { byNewestLog, type Handshake, handshakeFence, handshakeSchema, isEmpty } from "./peer-rpc/handshake.ts";
+export {
+  backupPath,
+  chunkBytesMax,
+  chunkHeadBytes,
+  clusterOf,
+  type InitialMember,
+  type InitPlan,
+  type Reservation,
+  reservationSchema,
+} from "./peer-rpc/init-plan.ts";
+export { Machines } from "./peer-rpc/machines.ts";
+export { done, type OrderReply } from "./peer-rpc/orders.ts";
+export { isOfOtherService } from "./peer-rpc/other-pods.ts";
+export { type OrderKind, type ParsedRequest, parseRequest, type RequestOf } from "./peer-rpc/questions.ts";
+export { isUnlistedLoopback, loopbackAdvice, reach, unreachableError } from "./peer-rpc/reach.ts";
+export type { JoinDecision, JoinerInfo, JoinerStatus } from "./peer-rpc/rejoin-messages.ts";
+export {
+  type At,
+  callersMax,
+  clustersIn,
+  type DivergedMember,
+  type IdleCondition,
+  isLed,
+  type MemberReport,
+  ofKind,
+  type Report,
+  type SeenCluster,
+  type WaitingReport,
+} from "./peer-rpc/reports.ts";
+export { askReport, survey } from "./peer-rpc/survey.ts";
+export { type Author, newAuthor, type Proposer } from "./requests/author.ts";
+export { patientCaller } from "./requests/caller.ts";
+export type { Waiter } from "./requests/pending-proposals.ts";
+export type { ReadWaiter } from "./requests/reads.ts";
+export type { MemberStopReason } from "./stop-reason.ts";

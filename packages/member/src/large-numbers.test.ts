@@ -5,8 +5,8 @@ import { revisionKey } from "@quorate/mvcc";
 import { encodeV2Store, AppliedState } from "@quorate/state";
 import { Snapshotter, Wal } from "@quorate/wal";
 import { expect, test } from "vitest";
-import { tablesOf } from "./data-dir/database.ts";
-import type { Member } from "./running/member.ts";
+import { tablesOf } from "@quorate/datadir/testing";
+import type { Member } from "./member.ts";
 import { Node, MemoryCluster } from "./testing/cluster.ts";
 import { valueAt } from "./testing/lagging.ts";
 

@@ -1,9 +1,14 @@
 import type { Asked, ClusterId, MemberId } from "@quorate/base";
 import type { Message } from "@quorate/raft";
-import type { RemoteMember, Sha256, StorageOptions, StoragePorts } from "./data-dir/options.ts";
-import type { Storage } from "./data-dir/storage.ts";
-import type { ProfileOptions } from "./records/profiles.ts";
-import type { DroppedLog } from "./records/recoveries.ts";
+import type {
+  DroppedLog,
+  ProfileOptions,
+  RemoteMember,
+  Sha256,
+  Storage,
+  StorageOptions,
+  StoragePorts,
+} from "@quorate/datadir";
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
 export interface MemberOptions extends StorageOptions, ProfileOptions {

@@ -2,7 +2,7 @@ import { largestLimits, type LogFields, newScheduler, utf8Encode } from "@quorat
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { encodeKeyValue, noLease, revisionKey } from "@quorate/mvcc";
 import { expect, test } from "vitest";
-import { openState, restore } from "./data-dir/database.ts";
+import { openState, restore } from "@quorate/datadir/testing";
 import type { MemberOptions, MemberPorts } from "./options.ts";
 
 const options = {

@@ -2,7 +2,7 @@ import { KvError } from "@quorate/api";
 import { DiskError, utf8Encode } from "@quorate/base";
 import { WatchedDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
-import type { Member } from "./running/member.ts";
+import type { Member } from "./member.ts";
 import type { MemberOptions } from "./options.ts";
 import { Node, MemoryCluster } from "./testing/cluster.ts";
 

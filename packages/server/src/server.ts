@@ -1,15 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Disk, hexId, LogLimit, type MemberId, type TaskGroup } from "@quorate/base";
-import {
-  type KeyWait,
-  Member,
-  type MemberPorts,
-  type MemberStopReason,
-  shutdownLimits,
-  whyNoQuarantine,
-} from "@quorate/member";
+import type { KeyWait } from "@quorate/machine";
+import { Member, type MemberPorts, type MemberStopReason, shutdownLimits } from "@quorate/member";
+import { whyNoQuarantine } from "@quorate/datadir";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
 import { peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
+import type { ServerConfig } from "@quorate/config";
 import { AuditLog } from "./audit/audit-log.ts";
 import type { AuditOutput } from "./audit/audit-output.ts";
 import { admitHttpAdmin } from "./auth/login.ts";
@@ -25,7 +21,6 @@ import { MissingFiles } from "./disk/missing-files.ts";
 import { StallDetector } from "./disk/stall-detector.ts";
 import { Router } from "./endpoints/router.ts";
 import { versionJsonOf } from "./endpoints/version-json.ts";
-import type { ServerConfig } from "./flags/index.ts";
 import { type CommonNameRule, JsonGateway } from "./gateway/gateway.ts";
 import { ClientListeners } from "./listeners/client-listeners.ts";
 import { MemberPeerHost } from "./listeners/peer-host.ts";

@@ -1,15 +1,14 @@
 import type { HistoryRecorder } from "@quorate/history";
 import type { Member } from "@quorate/member";
 import { hexId } from "@quorate/base";
+import { RequestKind, anonymous } from "@quorate/state";
 import { EventKind } from "./time/scheduler.ts";
 import { describeConfState } from "./invariants/membership-agreement.ts";
 import { withOperationNumber } from "./clients/operation-number.ts";
 import type { SimNode } from "./machine/node.ts";
-import { RequestKind } from "@quorate/state";
 import { proposalOf } from "./clients/requests.ts";
 import { type CheckId, Violation } from "./invariants/violation.ts";
 import type { World } from "./world.ts";
-import { anonymous } from "@quorate/member";
 
 const checkIntervalUs = 50_000;
 const writesMax = 2000;

@@ -1,6 +1,7 @@
 /** The configuration file, the command line and the variables of the server. */
 import { type SeededRandom, utf8Decode, utf8Encode } from "@quorate/base";
-import { load, serverFlags, variableOf } from "@quorate/server/testing";
+import { load } from "@quorate/config/testing";
+import { serverFlags, variableOf } from "@quorate/config";
 import { oddValues } from "../engine/json.ts";
 import { pick } from "../engine/mutate.ts";
 import type { Target } from "../engine/target.ts";

@@ -1,6 +1,7 @@
 /** What anybody can post to a member, between its own writes and restarts. Its data directory must survive all of it. */
 import { KvError } from "@quorate/api";
-import type { Member, Storage } from "@quorate/member";
+import type { Member } from "@quorate/member";
+import type { Storage } from "@quorate/datadir";
 import { databaseOf, MemoryCluster } from "@quorate/member/testing";
 import { FakeHost, refusalToStep } from "@quorate/peer/testing";
 import type { Message } from "@quorate/raft";

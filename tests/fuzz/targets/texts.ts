@@ -3,7 +3,7 @@ import { concatBytes, CorruptError, runAtOnce, toMemberId, utf8Decode, utf8Encod
 import { EndpointError, parseEndpoint } from "@quorate/client";
 import { hashRevisionOf, parseMembers, parseTarget, parseServerVersion, requestPath } from "@quorate/peer/testing";
 import { addressText, parseAddress, withoutScheme } from "@quorate/proxy/testing";
-import { checkedPeerUrls } from "@quorate/member";
+import { checkedPeerUrls } from "@quorate/datadir";
 import { decodeV2Store, encodeV2Store, encodeMemberJson, parseMemberJson, parseRaftRequest } from "@quorate/state";
 import { ProtoError } from "@quorate/api";
 import { mutatedJson } from "../engine/json.ts";

@@ -16,12 +16,12 @@ import {
   utf8Decode,
   utf8Encode,
 } from "@quorate/base";
-import { anonymous, type Member } from "@quorate/member";
+import { anonymous, type BucketName, bucketNames, type ApplyResult, RequestKind } from "@quorate/state";
+import type { Member } from "@quorate/member";
 import { changedDatabase, databaseOf, MemoryCluster } from "@quorate/member/testing";
 import { encodeKeyValue, revisionKey } from "@quorate/mvcc";
 import { messageWith } from "@quorate/peer/testing";
 import { type Message, MessageType } from "@quorate/raft";
-import { type BucketName, bucketNames, type ApplyResult, RequestKind } from "@quorate/state";
 import { restart, running, upload } from "../engine/one-member.ts";
 import { mutatedJson } from "../engine/json.ts";
 import { mutatedMessage } from "../engine/protobuf.ts";

@@ -1,6 +1,6 @@
 /** The start modes of a member. They have a bundle of their own, which `quorate.ts` loads with a code cache. */
 import { delayV8Settings } from "@quorate/platform";
-import { runServer } from "@quorate/server";
+import { runServer } from "@quorate/daemon";
 import { runJoin } from "../join.ts";
 import { runStart } from "../lifecycle/start.ts";
 import { memberUsage } from "../member-usage.ts";

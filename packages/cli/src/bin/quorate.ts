@@ -1,6 +1,6 @@
 import { loadCached } from "@quorate/platform/code-cache";
 import { extendAddressAttempts } from "@quorate/platform/tcp";
-import { versionText } from "@quorate/server/version";
+import { versionText } from "@quorate/config/version";
 import { stopWithDev } from "../dev/parent.ts";
 import { endProcess } from "../exit.ts";
 import { obeySignalsAsFirstProcess } from "../first-process.ts";

@@ -2,7 +2,7 @@
 import { type ClusterStatusResponse, shellWord } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import { localAddresses } from "@quorate/platform";
-import { addressesOf, isOnThisMachine, parseSeedPeers } from "@quorate/server/seed-peers";
+import { addressesOf, isOnThisMachine, parseSeedPeers } from "@quorate/daemon/seed-peers";
 import { CommandError, Exit } from "../io.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { isOfNamedCluster, type LocalFacts } from "./local-verdict.ts";

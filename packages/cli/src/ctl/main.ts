@@ -1,5 +1,5 @@
 /** quoratectl has the commands of etcdctl v3. */
-import { toolVersionText } from "@quorate/server/version";
+import { toolVersionText } from "@quorate/config/version";
 import { backupCommands } from "../backup/commands.ts";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";

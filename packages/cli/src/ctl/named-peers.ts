@@ -5,7 +5,7 @@ import { text as readText } from "node:stream/consumers";
 import type { SecureContext } from "node:tls";
 import { isLoopbackUrl } from "@quorate/base";
 import { hostLookups } from "@quorate/platform/names";
-import { isOnThisMachine, parseSeedPeers, resolveSeedPeers } from "@quorate/server/seed-peers";
+import { isOnThisMachine, parseSeedPeers, resolveSeedPeers } from "@quorate/daemon/seed-peers";
 import type { PeerMemberList } from "./local-verdict.ts";
 
 export interface NamedPeers {

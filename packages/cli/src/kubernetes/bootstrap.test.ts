@@ -1,5 +1,5 @@
 /** The record changes after the job's first look at it. The machine is a real one. */
-import { findCluster } from "@quorate/member";
+import { findCluster } from "@quorate/machine";
 import { afterEach, expect, test } from "vitest";
 import { freePort, Scope, ServerCluster } from "../../../../tests/support/index.ts";
 import { string } from "../ctl/options.ts";

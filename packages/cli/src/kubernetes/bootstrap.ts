@@ -1,6 +1,6 @@
 /** Runs `quorate init` unless the release has had a cluster. Empty pods cannot know that, so a ConfigMap records it. */
 import { hexId } from "@quorate/base";
-import { findCluster } from "@quorate/member";
+import { findCluster } from "@quorate/machine";
 import type { CommandError } from "../io.ts";
 import type { LifecycleContext } from "../lifecycle/context.ts";
 import { runInit } from "../lifecycle/init.ts";

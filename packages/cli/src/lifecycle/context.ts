@@ -1,8 +1,8 @@
 /** The flags with which `quorate init` and `quorate recover` reach the peer ports. */
 import { cleanSetting } from "@quorate/base";
-import type { ToolPorts } from "@quorate/member";
-import { ValueError, variableOf } from "@quorate/server";
-import { openToolPorts, settingsInFile } from "@quorate/server/start";
+import type { ToolPorts } from "@quorate/machine";
+import { ValueError, variableOf } from "@quorate/config";
+import { openToolPorts, settingsInFile } from "@quorate/daemon/start";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Option, Options } from "../pflag.ts";
 

@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { layoutWarnings } from "@quorate/api";
 import { escapeControls, silentLogger } from "@quorate/base";
-import { initCluster, type InitResult } from "@quorate/member";
-import { evictedHosts, type OpenedBackup, openInitBackup } from "@quorate/server/start";
+import { initCluster, type InitResult } from "@quorate/machine";
+import { evictedHosts, type OpenedBackup, openInitBackup } from "@quorate/daemon/start";
 import { pointOptions } from "../backup/flags.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";

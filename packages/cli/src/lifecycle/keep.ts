@@ -1,6 +1,7 @@
 /** `quorate recover --keep`. */
 import { cleanSetting, escapeControls, hexId, noMember } from "@quorate/base";
-import { type Choice, joinsByItself, keepBranch, keysText, type LeavingMember, writesText } from "@quorate/member";
+import { type Choice, joinsByItself, keepBranch, type LeavingMember } from "@quorate/machine";
+import { keysText, writesText } from "@quorate/member";
 import { confirm } from "../confirm.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";

@@ -1,7 +1,7 @@
 /** The commands that work on the peer ports: `quorate init` and `quorate recover`. */
 import { escapeControls, InvariantError } from "@quorate/base";
-import { LifecycleError } from "@quorate/member";
-import { withWholePeers } from "@quorate/server/start";
+import { LifecycleError } from "@quorate/machine";
+import { withWholePeers } from "@quorate/daemon/start";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { nodeIo } from "../node-io.ts";
 import { withPipedFlag } from "../piped-database.ts";

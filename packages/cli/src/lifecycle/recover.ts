@@ -1,6 +1,6 @@
 /** The command `quorate recover`. */
 import { escapeControls, hexId } from "@quorate/base";
-import { planRecovery, recoverCluster, type RecoveryPlan } from "@quorate/member";
+import { planRecovery, recoverCluster, type RecoveryPlan } from "@quorate/machine";
 import { confirm } from "../confirm.ts";
 import { Exit } from "../io.ts";
 import { columns } from "../print/table.ts";

@@ -1,6 +1,6 @@
 /** The command `quorate start`. */
-import { runServer } from "@quorate/server";
-import { startHooks, withWholePeers } from "@quorate/server/start";
+import { runServer } from "@quorate/daemon";
+import { startHooks, withWholePeers } from "@quorate/daemon/start";
 import { printHelp } from "../help-output.ts";
 import { memberUsage } from "../member-usage.ts";
 import { processStreams } from "../process-streams.ts";

@@ -14,7 +14,7 @@ import {
   ZapLogger,
 } from "@quorate/platform";
 import { GatewayError, type GrpcProxySettings, findEndpoints, openClientTls, startGrpcProxy } from "@quorate/proxy";
-import { opensslCipher } from "@quorate/server";
+import { opensslCipher } from "@quorate/config";
 import { X509Certificate } from "node:crypto";
 import { systemConnect } from "../connect.ts";
 import { pemPath } from "../credentials-folder.ts";

@@ -3,7 +3,7 @@ import { dirname, resolve } from "node:path";
 import { shellCommand } from "@quorate/api";
 import { freeSpaceOf, silentLogger, strayCharacters } from "@quorate/base";
 import { type ExaminedDirectory, directoryReport, type Hashes, isIntact } from "@quorate/doctor";
-import { quarantinedIn, hashOfFile, inspectDirectory, type OfflinePorts } from "@quorate/member";
+import { hashOfFile, inspectDirectory, type OfflinePorts, quarantinedIn } from "@quorate/datadir";
 import { NodeClock } from "@quorate/platform";
 import { CommandError, Exit } from "../io.ts";
 import { reportPrinter } from "../print/report.ts";

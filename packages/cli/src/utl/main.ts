@@ -1,6 +1,6 @@
 /** quorateutl works on the files of a stopped member. */
 import type { Disk } from "@quorate/base";
-import { toolVersionText } from "@quorate/server/version";
+import { toolVersionText } from "@quorate/config/version";
 import { completionCommand } from "../completion.ts";
 import { Exit, type Io } from "../io.ts";
 import { withPipedArgument } from "../piped-database.ts";

@@ -5,12 +5,12 @@ import { CorruptError, DiskError, silentLogger } from "@quorate/base";
 import {
   defragmentFile,
   hashOfFile,
-  MigrationError,
   migrateStorage,
+  MigrationError,
   type OfflinePorts,
   RestoreError,
   salvageBackup,
-} from "@quorate/member";
+} from "@quorate/datadir";
 import { NodeClock } from "@quorate/platform";
 import { parseVersion, UnsupportedEntryError, type SemanticVersion } from "@quorate/state";
 import { WalCorruptError, WalError } from "@quorate/wal";

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { alarmName, stopsWrites } from "@quorate/api";
 import { type Disk, silentLogger } from "@quorate/base";
-import { inspectBackup, RestoreError, type RestorePorts, verifyBackup } from "@quorate/member";
+import { inspectBackup, RestoreError, type RestorePorts, verifyBackup } from "@quorate/datadir";
 import { NodeClock } from "@quorate/platform";
 import { CommandError, Exit } from "../io.ts";
 

@@ -1,15 +1,14 @@
 /** `snapshot restore` on a disk in memory. `restore.test.ts` has real files and the comparisons with etcdutl. */
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
-import { AlarmType, encodeAlarmMember } from "@quorate/api";
+import { AlarmType, encodeAlarmMember, shellWord } from "@quorate/api";
 import { DiskError, emptyBytes, hexId, type MemberId, silentLogger, utf8Encode } from "@quorate/base";
 import { MemoryDisk, type MemoryDiskOptions, VirtualClock } from "@quorate/base/testing";
-import { inspectBackup, newCluster } from "@quorate/member";
+import { inspectBackup, newCluster } from "@quorate/datadir";
 import { changedDatabase, databaseOf, MemoryCluster } from "@quorate/member/testing";
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
 import { runUtl } from "./main.ts";
-import { shellWord } from "@quorate/api";
 
 const url = (port: number): string => `http://127.0.0.1:${port}`;
 const three = `a=${url(1)},b=${url(2)},c=${url(3)}`;

@@ -1,8 +1,8 @@
 /** What a restore tells the operator. */
 import { type AlarmMember, AlarmType, shellWord } from "@quorate/api";
 import { CorruptError, DiskError, hexId, plural } from "@quorate/base";
-import { type BackupContent, BootError, type NewCluster, RestoreError } from "@quorate/member";
-import { ValueError } from "@quorate/server";
+import { type BackupContent, BootError, type NewCluster, RestoreError } from "@quorate/datadir";
+import { ValueError } from "@quorate/config";
 import { CommandError, Exit } from "../io.ts";
 import { diskText } from "../system-words.ts";
 

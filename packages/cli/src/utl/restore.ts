@@ -3,22 +3,22 @@ import { shellWord } from "@quorate/api";
 import { createHash, randomBytes } from "node:crypto";
 import { normalize } from "node:path";
 import { cleanSetting, hexId, invariant, settingItems, silentLogger } from "@quorate/base";
+import { checkDescription } from "@quorate/machine";
 import {
-  checkDescription,
   clockRevision,
   inspectBackup,
   isRecentRevision,
-  type NewCluster,
   newCluster,
+  type NewCluster,
   restoreBackup,
-  type RestorePorts,
   restoredRevisionMax,
+  type RestorePorts,
   revisionGap,
   verifyBackup,
-} from "@quorate/member";
+} from "@quorate/datadir";
 import { sameUrls } from "@quorate/peer";
 import { NodeClock, withoutTrailingSeparator } from "@quorate/platform";
-import { parseInitialCluster, ValueError } from "@quorate/server";
+import { parseInitialCluster, ValueError } from "@quorate/config";
 import { CommandError, Exit } from "../io.ts";
 import { ProgressBar } from "../progress.ts";
 import { consoleLogger } from "./console-logger.ts";

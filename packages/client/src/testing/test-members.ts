@@ -13,8 +13,8 @@ import { MemoryDisk } from "@quorate/base/testing";
 import type { ServerStream, GrpcUnaryHandler } from "@quorate/grpc";
 import type { Member, MemberOptions } from "@quorate/member";
 // The index of the server's helpers would also load its gateway and its JWT library.
-import { Node, MemoryCluster } from "../../../member/src/testing/cluster.ts";
-import { ServedMember } from "../../../server/src/testing/served-member.ts";
+import { MemoryCluster, Node } from "@quorate/member/testing";
+import { ServedMember } from "@quorate/server/testing";
 import { parseEndpoint } from "../endpoint.ts";
 import type { Fields, Outcome } from "../transport.ts";
 import type { Etcd } from "../typed/etcd.ts";

@@ -15,9 +15,9 @@ import {
 import { largestLimits, utf8Encode } from "@quorate/base";
 import type { CallerOptions, Client } from "@quorate/client";
 import { expect, test } from "vitest";
+import { MemoryCluster } from "@quorate/member/testing";
 import { TestMembers, withMember, withMembers } from "../../../client/src/testing/test-members.ts";
 import { unimplemented } from "../../../client/src/testing/test-network.ts";
-import { MemoryCluster } from "../../../member/src/testing/cluster.ts";
 import { findAuthors } from "./find-authors.ts";
 
 const key = utf8Encode("key");

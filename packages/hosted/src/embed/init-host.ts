@@ -2,10 +2,10 @@
 import { createHash } from "node:crypto";
 import { silentLogger } from "@quorate/base";
 import { InputError } from "@quorate/client";
-import { initCluster, type InitResult } from "@quorate/member";
+import { initCluster, type InitResult } from "@quorate/machine";
 import { NodeDisk } from "@quorate/platform";
-import { ValueError } from "@quorate/server";
-import { openInitBackup, openToolPorts, type PeerAccess } from "@quorate/server/start";
+import { ValueError } from "@quorate/config";
+import { openInitBackup, openToolPorts, type PeerAccess } from "@quorate/daemon/start";
 
 export class InitHost {
   async init(access: PeerAccess, from: string | undefined, timeoutMs: number): Promise<InitResult> {

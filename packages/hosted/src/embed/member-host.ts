@@ -4,17 +4,19 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@quorate/base";
 import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quorate/client";
-import { diskErrorText, type MemberStopReason as MemberStop } from "@quorate/member";
+import { diskErrorText } from "@quorate/datadir";
+import type { MemberStopReason as MemberStop } from "@quorate/member";
 import { ZapLogger } from "@quorate/platform";
 import {
-  type StartHooks,
+  listenAsAdvertised,
   QuorateServer,
-  type ServerConfig,
-  startPasswordThread,
   type ServerOverrides,
+  type StartHooks,
+  startPasswordThread,
 } from "@quorate/server";
-import { joinHooks, listenAsAdvertised, tlsOf } from "@quorate/server/join";
-import { startHooks } from "@quorate/server/start";
+import type { ServerConfig } from "@quorate/config";
+import { joinHooks, tlsOf } from "@quorate/daemon/join";
+import { startHooks } from "@quorate/daemon/start";
 import { configure, configureJoin } from "../configure.ts";
 import type { MemberPlan, StopReason } from "./settings.ts";
 

@@ -1,6 +1,7 @@
 /** One member of a test cluster: the real server, with memory as its disk, behind relays. */
 import { type Call, errorText, hexId, MemoryDisk } from "@quorate/base";
-import type { Member, RemoteMember, MemberStopReason } from "@quorate/member";
+import type { Member, MemberStopReason } from "@quorate/member";
+import type { RemoteMember } from "@quorate/datadir";
 import { type TlsPolicy, ZapLogger } from "@quorate/platform";
 import { QuorateServer, runJob, type ServerOverrides } from "@quorate/server";
 import { configure, toFlags } from "../configure.ts";

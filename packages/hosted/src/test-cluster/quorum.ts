@@ -1,5 +1,5 @@
 /** Which members of a test cluster can form a majority. Clients may have changed the members since the start. */
-import type { RemoteMember } from "@quorate/member";
+import type { RemoteMember } from "@quorate/datadir";
 import type { HostedMember } from "./hosted-member.ts";
 
 type Listed = Pick<RemoteMember, "peerUrls" | "isLearner">;

@@ -1,26 +1,24 @@
 /** A *branch* is a timeline with its members. A recovery or a restore can leave two of them, which is a split brain. */
 import type { LogIndex, MemberId } from "@quorate/base";
 import * as v from "valibot";
-import type { RemoteMember } from "../data-dir/options.ts";
 import {
+  type Ancestor,
+  ancestorSchema,
   boolean,
   count,
+  type DropRecord,
+  dropRecordSchema,
   type JsonSchema,
   listOrEmpty,
   maybe,
   memberId,
   memberIdList,
   object,
-  strings,
-} from "../records/json.ts";
-import {
-  type Ancestor,
-  ancestorSchema,
-  type DropRecord,
-  dropRecordSchema,
   type RecoveryRecord,
   recoveryRecordSchema,
-} from "../records/recoveries.ts";
+  type RemoteMember,
+  strings,
+} from "@quorate/datadir";
 
 /** The part of a handshake that decides between two branches. */
 export interface Branch {

@@ -2,20 +2,21 @@
 import { type Fence, type FenceKind, readFence } from "@quorate/api";
 import { type ClusterId, type LogIndex, type MemberId, noMember, parseHexId, type Term } from "@quorate/base";
 import * as v from "valibot";
-import type { Incarnation, EntryPosition } from "../data-dir/identity-file.ts";
 import {
   boolean,
   count,
+  type EntryPosition,
   id64,
+  type Incarnation,
   type JsonSchema,
+  type LogSummary,
   maybe,
   memberId,
   memberIdList,
   object,
   spans,
   strings,
-} from "../records/json.ts";
-import type { LogSummary } from "../records/lineage.ts";
+} from "@quorate/datadir";
 import { type Branch, branchSchema } from "./branch.ts";
 
 /** What the sender of a handshake knows about its receiver. */

@@ -13,8 +13,17 @@
  */
 import { hexId } from "@quorate/base";
 import * as v from "valibot";
-import { newCluster, type NewCluster } from "../data-dir/first-log.ts";
-import { boolean, count, id64, type JsonSchema, maybe, object, strings } from "../records/json.ts";
+import {
+  boolean,
+  count,
+  id64,
+  type JsonSchema,
+  maybe,
+  newCluster,
+  type NewCluster,
+  object,
+  strings,
+} from "@quorate/datadir";
 
 export interface InitialMember {
   readonly name: string;

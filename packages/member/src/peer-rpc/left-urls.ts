@@ -5,7 +5,7 @@
  *
  * The barred URLs are stored, because a clone that has recorded its address no longer looks moved.
  */
-import type { Storage } from "../data-dir/storage.ts";
+import type { Storage } from "@quorate/datadir";
 import type { Handshake } from "./handshake.ts";
 
 const addressOf = (url: string): string => url.replace(/^\w+:/, "");

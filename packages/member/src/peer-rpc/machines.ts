@@ -9,6 +9,7 @@ import {
   shareOfCallMs,
   type Wait,
 } from "@quorate/base";
+import { type RemoteMember, toJson } from "@quorate/datadir";
 import type {
   ClusterDirectory,
   ConnectionUse,
@@ -17,8 +18,6 @@ import type {
   RemoteCluster,
   RemoteVersions,
 } from "../options.ts";
-import type { RemoteMember } from "../data-dir/options.ts";
-import { toJson } from "../records/json.ts";
 import type { LeftUrls } from "./left-urls.ts";
 import { type OutdatedAnswer, outdatedSenderOf } from "./outdated.ts";
 import { parseResponse, type QuestionKind, type RequestOf, type ResponseOf } from "./questions.ts";

@@ -1,9 +1,17 @@
 /** The requests with which `quorate init` and `quorate recover` change a machine, and its reply. */
 import type { LogIndex, MemberId, Term } from "@quorate/base";
 import * as v from "valibot";
+import {
+  count,
+  droppedLogSchema,
+  type JsonSchema,
+  listOrEmpty,
+  maybe,
+  memberId,
+  memberIdList,
+  object,
+} from "@quorate/datadir";
 import type { RecoverySettings } from "../options.ts";
-import { count, type JsonSchema, listOrEmpty, maybe, memberId, memberIdList, object } from "../records/json.ts";
-import { droppedLogSchema } from "../records/recoveries.ts";
 
 export type OrderReply =
   | { readonly kind: "done" }

@@ -8,7 +8,7 @@
 import type { MemberId, Unknown } from "@quorate/base";
 import { isTooOld } from "@quorate/base/release";
 import * as v from "valibot";
-import { fromJson, maybe, memberId, object } from "../records/json.ts";
+import { fromJson, maybe, memberId, object } from "@quorate/datadir";
 
 /** The result of a question that a member of such a release has answered. */
 export interface OutdatedAnswer extends Unknown {

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { toJson } from "../records/json.ts";
+import { toJson } from "@quorate/datadir";
 import { outdatedSenderOf } from "./outdated.ts";
 import { parseRequest, parseResponse } from "./questions.ts";
 

@@ -1,15 +1,16 @@
 /**
  * The questions at `POST /quorate/identity`. A request is a JSON object with one field, which names its kind. Members answer
- * in `running/messages/answers.ts`, and other machines in `lifecycle/waiting-machine.ts`.
+ * in `member/messages/answers.ts`, and other machines in `machine/waiting-machine.ts`.
  */
 import type { Explained, KvErrorCode } from "@quorate/api";
 import { answered, type Asked, fromHex, type MemberId, toHex } from "@quorate/base";
 import * as v from "valibot";
-import type { Floor } from "../data-dir/identity-file.ts";
-import type { DroppedLog } from "../records/recoveries.ts";
 import {
   boolean,
   count,
+  type DroppedLog,
+  droppedLogSchema,
+  type Floor,
   fromJson,
   fromJsonValue,
   id64,
@@ -18,8 +19,7 @@ import {
   memberId,
   object,
   strings,
-} from "../records/json.ts";
-import { droppedLogSchema } from "../records/recoveries.ts";
+} from "@quorate/datadir";
 import { type Handshake, handshakeSchema, positionSchema } from "./handshake.ts";
 import { type ReservationRequest, reservationRequestSchema } from "./init-plan.ts";
 import {

@@ -2,8 +2,17 @@
 import type { MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import * as v from "valibot";
-import { type FormerMember, formerMemberSchema } from "../data-dir/removal-marker.ts";
-import { boolean, id64, type JsonSchema, maybe, memberId, object, strings } from "../records/json.ts";
+import {
+  boolean,
+  type FormerMember,
+  formerMemberSchema,
+  id64,
+  type JsonSchema,
+  maybe,
+  memberId,
+  object,
+  strings,
+} from "@quorate/datadir";
 
 interface StartApplication {
   readonly token: string;

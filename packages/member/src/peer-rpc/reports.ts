@@ -1,8 +1,6 @@
 /** What a machine says about itself on its peer port. `quorate start`, `init` and `recover` decide by these reports. */
 import { type Deadlines, type MemberId, noMember } from "@quorate/base";
 import * as v from "valibot";
-import type { KeyTrust, RemoteCluster } from "../options.ts";
-import type { RemoteMember } from "../data-dir/options.ts";
 import {
   boolean,
   count,
@@ -12,8 +10,10 @@ import {
   memberId,
   memberIdList,
   object,
+  type RemoteMember,
   strings,
-} from "../records/json.ts";
+} from "@quorate/datadir";
+import type { KeyTrust, RemoteCluster } from "../options.ts";
 import { type Handshake, handshakeSchema } from "./handshake.ts";
 import { type Reservation, reservationSchema } from "./init-plan.ts";
 import {

@@ -14,13 +14,12 @@ import {
 import { MemoryDisk, type Unsynced, VirtualClock } from "@quorate/base/testing";
 import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
 import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
-import { Storage } from "../data-dir/storage.ts";
-import { openMember } from "../lifecycle/start-opening.ts";
+import { ownFeatures, Storage } from "@quorate/datadir";
+import { openMember } from "@quorate/machine";
 import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
-import { ownFeatures } from "../records/features.ts";
-import { Member } from "../running/member.ts";
-import { patientCaller, type WriteCaller } from "../running/requests/caller.ts";
-import type { MemberStopReason } from "../running/stop-reason.ts";
+import { Member } from "../member.ts";
+import { patientCaller, type WriteCaller } from "../requests/caller.ts";
+import type { MemberStopReason } from "../stop-reason.ts";
 
 /** Delivery time of a message. */
 const deliveryMs = 1;

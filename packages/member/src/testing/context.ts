@@ -1,7 +1,7 @@
 import { deadlinesFor, type MemberId, newScheduler, noMember, silentLogger, TaskGroup } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { Machines } from "../peer-rpc/machines.ts";
-import type { MemberContext } from "../running/context.ts";
+import type { MemberContext } from "../context.ts";
 
 /** The fields of a context that a test needs. Their values may be partial too. */
 export type ContextFields = Partial<Omit<MemberContext, "options" | "membership" | "node" | "link" | "storage">> & {

@@ -1,7 +1,7 @@
 import type { BatchTx } from "@quorate/backend";
 import { silentLogger } from "@quorate/base";
 import { MemoryDisk } from "@quorate/base/testing";
-import { openOffline } from "../data-dir/offline.ts";
+import { openOffline } from "@quorate/datadir/testing";
 import type { MemoryCluster } from "./cluster.ts";
 
 /** Returns a copy of the database file of a running member. */

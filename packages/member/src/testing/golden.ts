@@ -10,12 +10,12 @@ import {
 } from "@quorate/base";
 import { decodeKeyValue, type KeyValue } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
+import { Storage } from "@quorate/datadir";
+import { openMember } from "@quorate/machine";
 import { type Scope, waitFor } from "../../../../tests/support/index.ts";
-import { Storage } from "../data-dir/storage.ts";
-import { openMember } from "../lifecycle/start-opening.ts";
 import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
-import { Member } from "../running/member.ts";
-import type { MemberStopReason } from "../running/stop-reason.ts";
+import { Member } from "../member.ts";
+import type { MemberStopReason } from "../stop-reason.ts";
 
 /** A key in the JSON format of etcdctl. */
 export interface GoldenKey {

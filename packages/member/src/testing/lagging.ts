@@ -3,7 +3,7 @@ import { utf8Decode, utf8Encode } from "@quorate/base";
 import { type DiskStep, WatchedDisk } from "@quorate/base/testing";
 import { valueOf } from "@quorate/mvcc";
 import { anonymous, RequestKind } from "@quorate/state";
-import type { Member } from "../running/member.ts";
+import type { Member } from "../member.ts";
 import type { MemberOptions } from "../options.ts";
 import { Node, MemoryCluster } from "./cluster.ts";
 

@@ -15,14 +15,13 @@ import {
   type Tables,
   toJointChange,
 } from "@quorate/state";
-import type { MemberContext } from "../running/context.ts";
-import type { NotReady, Readiness } from "../running/membership/facts/readiness.ts";
-import { type DecisionParts, Decisions } from "../running/operations/decisions.ts";
-import { OperationDriver } from "../running/operations/driver.ts";
-import { LeaderLog } from "../running/operations/leader-log.ts";
-import { findOperation } from "../records/operation-store.ts";
+import { findOperation, RequestIds } from "@quorate/datadir";
+import type { MemberContext } from "../context.ts";
+import type { NotReady, Readiness } from "../membership/facts/readiness.ts";
+import { type DecisionParts, Decisions } from "../controllers/operations/decisions.ts";
+import { OperationDriver } from "../controllers/operations/driver.ts";
+import { LeaderLog } from "../controllers/operations/leader-log.ts";
 import type { ClusterDirectory } from "../options.ts";
-import { RequestIds } from "../records/ids.ts";
 import { partialContext } from "./context.ts";
 
 const urlOf = (name: string): string => `http://${name}:2380`;

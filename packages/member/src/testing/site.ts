@@ -2,7 +2,7 @@ import { editText, isByPolicy, newApplyRequest, newMemberEdit } from "@quorate/a
 import { noMember } from "@quorate/base";
 import { expect } from "vitest";
 import type { MemberOptions } from "../options.ts";
-import type { Member } from "../running/member.ts";
+import type { Member } from "../member.ts";
 import { Node, MemoryCluster } from "./cluster.ts";
 
 /** The letter of a name is its zone, and `m` has none. Members in the zone `s` are standbys. */

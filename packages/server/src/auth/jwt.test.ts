@@ -1,6 +1,6 @@
 import { createHmac, generateKeyPairSync, type KeyObject } from "node:crypto";
 import { utf8Encode } from "@quorate/base";
-import { BootError } from "@quorate/member";
+import { BootError } from "@quorate/datadir";
 import { jwtVerify } from "jose";
 import { expect, test, vi } from "vitest";
 import { openJwt } from "./jwt.ts";

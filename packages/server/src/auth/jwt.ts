@@ -3,10 +3,10 @@ import { createHash, createPrivateKey, createPublicKey, createSecretKey, type Ke
 import { jwtVerify, SignJWT } from "jose";
 import { KvError } from "@quorate/api";
 import { bytesOfText, errorText, textOfBytes, utf8Decode, utf8Encode } from "@quorate/base";
-import { BootError } from "@quorate/member";
+import { BootError } from "@quorate/datadir";
 import { pemText } from "@quorate/platform";
 import type { Requester } from "@quorate/state";
-import { parseDurationMs } from "../flags/go-values.ts";
+import { parseDurationMs } from "@quorate/config";
 
 const signMethods = /^(?:(?:RS|PS|ES|HS)(?:256|384|512)|EdDSA)$/;
 const ttlMsDefault = 300_000;

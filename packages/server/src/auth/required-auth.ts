@@ -1,5 +1,5 @@
 /** The scripts of Bitnami's image turn authentication on for some variables. A member must not serve strangers despite them. */
-import { BootError } from "@quorate/member";
+import { BootError } from "@quorate/datadir";
 
 /** Returns the variable by which the operator asks for authentication, or undefined. */
 export function authVariableIn(variables: Readonly<Record<string, string | undefined>>): string | undefined {

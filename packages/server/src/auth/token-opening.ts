@@ -1,9 +1,9 @@
 /** Reads the keys in `--auth-token` at the start. An unusable key stops the start only if users need it. */
 import type { Clock, Logger } from "@quorate/base";
-import { BootError } from "@quorate/member";
+import { BootError } from "@quorate/datadir";
 import { readBytes } from "@quorate/platform";
 import type { AuthStore } from "@quorate/state";
-import type { ServerConfig } from "../flags/index.ts";
+import type { ServerConfig } from "@quorate/config";
 import type { JwtTokens } from "./jwt.ts";
 
 /** Undefined with simple tokens. */

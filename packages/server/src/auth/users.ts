@@ -1,7 +1,8 @@
 import { KvError, unproposed } from "@quorate/api";
 import { type Call, noMember, sleepOn, textOfBytes, utf8Encode } from "@quorate/base";
 import type { Access } from "@quorate/calls";
-import { BootError, type Member } from "@quorate/member";
+import { BootError } from "@quorate/datadir";
+import type { Member } from "@quorate/member";
 import {
   anonymous,
   type AuthStore,

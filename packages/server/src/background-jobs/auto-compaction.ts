@@ -1,7 +1,7 @@
 /** Compacts old revisions regularly, as `--auto-compaction-mode` and `--auto-compaction-retention` ask for. */
 import { KvError } from "@quorate/api";
 import { type Clock, errorText, type Logger, type TaskGroup } from "@quorate/base";
-import type { AutoCompaction } from "../flags/index.ts";
+import type { AutoCompaction } from "@quorate/config";
 
 const hourMs = 3_600_000;
 /** The revision mode compacts this often. */

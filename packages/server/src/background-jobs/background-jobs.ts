@@ -1,10 +1,11 @@
 /** Work that a server does regularly by itself: automatic compaction, and the comparison of data between members. */
 import { AlarmAction, AlarmType, encodeAlarmRequest, encodeCompactionRequest } from "@quorate/api";
 import { type Clock, errorText, type Logger, type MemberId, TaskGroup } from "@quorate/base";
-import { adviseSelf, anonymous, BootError, type Member, type Storage } from "@quorate/member";
+import { adviseSelf, BootError, type Storage } from "@quorate/datadir";
+import { anonymous, RequestKind } from "@quorate/state";
+import type { Member } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
-import { RequestKind } from "@quorate/state";
-import type { ServerConfig } from "../flags/index.ts";
+import type { ServerConfig } from "@quorate/config";
 import { type CompactionHost, startAutoCompaction } from "./auto-compaction.ts";
 import {
   type CheckedCluster,

@@ -3,7 +3,8 @@
  * file collects hashes, logs, and raises alarms. The rules are in `hash-verdicts.ts`.
  */
 import { hexId, type Logger, type MemberId } from "@quorate/base";
-import { adviseOther, type MemberOptions } from "@quorate/member";
+import { adviseOther } from "@quorate/datadir";
+import type { MemberOptions } from "@quorate/member";
 import {
   compareHashes,
   type HashComparison,

@@ -1,8 +1,9 @@
 import { type Disk, indexBytesMax, memoryLimits, txnResponseBytesMax, utf8Decode } from "@quorate/base";
-import { BootError, type MemberOptions, toBootError } from "@quorate/member";
+import { BootError, toBootError } from "@quorate/datadir";
+import type { MemberOptions } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
+import { type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "@quorate/config";
 import { hashPassword } from "../auth/bcrypt.ts";
-import { type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "../flags/index.ts";
 import { accessFlagsOf, startFlagsOf } from "../status/advised-flags.ts";
 
 /**

@@ -1,19 +1,13 @@
 /** The steps of a start before the member runs: addresses, TLS, discovery, the data directory and its checks. */
 import { newScheduler, silentLogger } from "@quorate/base";
-import {
-  checkNoDuplicateMember,
-  KeyWait,
-  type ClusterDirectory,
-  type MemberOptions,
-  type MemberPorts,
-  openMember,
-  Storage,
-} from "@quorate/member";
+import { checkNoDuplicateMember, KeyWait, openMember } from "@quorate/machine";
+import type { ClusterDirectory, MemberOptions, MemberPorts } from "@quorate/member";
+import { Storage } from "@quorate/datadir";
 import type { DialSettings } from "@quorate/peer";
 import { CpuShortage, NodeClock, NodeDisk, NodeRandom, type ZapLogger } from "@quorate/platform";
+import type { ServerConfig } from "@quorate/config";
 import { checkRequiredAuth } from "../auth/required-auth.ts";
 import { checkTokens, type OpenedTokens, openTokens } from "../auth/token-opening.ts";
-import type { ServerConfig } from "../flags/index.ts";
 import { openWaitingPorts } from "../listeners/waiting-ports.ts";
 import { usedCpuMs } from "../metrics/process.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";

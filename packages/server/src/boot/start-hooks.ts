@@ -1,7 +1,7 @@
 /** What `quorate join` and `quorate start` add to the start of a server. */
 import type { Disk, Logger, MemberId } from "@quorate/base";
-import type { Joiner, MemberPorts, PeersPort, MemberStopReason } from "@quorate/member";
-import type { CompleteFlags, ServerCommand, ServerConfig } from "../flags/index.ts";
+import type { Joiner, MemberPorts, MemberStopReason, PeersPort } from "@quorate/member";
+import type { CompleteFlags, ServerCommand, ServerConfig } from "@quorate/config";
 import type { TlsPolicies } from "../tls/policies.ts";
 
 /** What the server offers before its member exists. */

@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { decodeRangeRequest, KvError, MaintenanceMethods, MembershipMethods, unproposed } from "@quorate/api";
 import { bytesOfText, type Call, noMember, type UnaryCall, utf8Decode } from "@quorate/base";
 import { type Method, requiresLeader } from "@quorate/calls";
-import { anonymous, type Requester } from "@quorate/member";
+import { anonymous, type Requester } from "@quorate/state";
 import type { CallContext } from "./context.ts";
 import { checkFiles } from "./lost-files.ts";
 

@@ -1,5 +1,6 @@
 import { bytesOfText, type Call, type CallPeer, utf8Decode } from "@quorate/base";
-import { type Author, newAuthor, type Proposer, type Requester } from "@quorate/member";
+import { type Author, newAuthor, type Proposer } from "@quorate/member";
+import type { Requester } from "@quorate/state";
 
 const nameLengthMax = 256;
 

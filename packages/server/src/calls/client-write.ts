@@ -1,7 +1,7 @@
 import { AbortError, type CallPeer, type UnaryCall } from "@quorate/base";
 import { failCall, type Write } from "@quorate/calls";
-import type { Author, Requester, Waiter } from "@quorate/member";
-import type { ApplyResult } from "@quorate/state";
+import type { Author, Waiter } from "@quorate/member";
+import type { Requester, ApplyResult } from "@quorate/state";
 import { authorOf } from "./author.ts";
 import type { CallContext } from "./context.ts";
 

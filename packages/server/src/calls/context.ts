@@ -1,6 +1,8 @@
 import type { Call, Clock, Scheduler } from "@quorate/base";
 import type { FailContext, Routes, FairWriteQueue } from "@quorate/calls";
-import type { KeyWait, Member, Requester } from "@quorate/member";
+import type { KeyWait } from "@quorate/machine";
+import type { Member } from "@quorate/member";
+import type { Requester } from "@quorate/state";
 import type { AuditLog } from "../audit/audit-log.ts";
 import type { OpenAccess } from "../auth/open-access.ts";
 import type { Users } from "../auth/users.ts";

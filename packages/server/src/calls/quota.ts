@@ -1,6 +1,6 @@
 import { AlarmAction, type AlarmRequest, AlarmType, encodeAlarmRequest, KvError } from "@quorate/api";
-import { anonymous, type Member } from "@quorate/member";
-import { leaseCost, RequestKind } from "@quorate/state";
+import { anonymous, leaseCost, RequestKind } from "@quorate/state";
+import type { Member } from "@quorate/member";
 
 /** Refuses writes for which the database or the memory has no room. */
 export class Quota {

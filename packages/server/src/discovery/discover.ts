@@ -3,9 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { KvError } from "@quorate/api";
 import { errorText, hexId, type Logger } from "@quorate/base";
 import { Client, CompactedError, isTemporary, type TlsOptions, type User } from "@quorate/client";
-import { BootError, type ClusterDirectory, newCluster } from "@quorate/member";
+import { BootError, newCluster } from "@quorate/datadir";
+import type { ClusterDirectory } from "@quorate/member";
 import { pemText, readBytes, readSystemCas, searchSrv } from "@quorate/platform";
-import type { DiscoveryConfig, ServerConfig } from "../flags/config.ts";
+import type { DiscoveryConfig, ServerConfig } from "@quorate/config";
 import { clusterFromRegistry } from "./registry.ts";
 import { clusterFromSrv } from "./srv.ts";
 

@@ -5,7 +5,7 @@
 import { decodeKeyValue, SortOrder, SortTarget } from "@quorate/api";
 import { type Logger, utf8Decode, utf8Encode } from "@quorate/base";
 import { type Client, prefixEnd } from "@quorate/client";
-import { BootError } from "@quorate/member";
+import { BootError } from "@quorate/datadir";
 
 export interface Registrant {
   readonly token: string;

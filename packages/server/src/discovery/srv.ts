@@ -1,7 +1,7 @@
 /** Finds the first members of a cluster in the SRV records of a domain. */
 import type { SrvRecord } from "node:dns";
 import { errorText, findFastest } from "@quorate/base";
-import { BootError } from "@quorate/member";
+import { BootError } from "@quorate/datadir";
 
 export interface SrvSearch {
   readonly domain: string;

@@ -1,6 +1,7 @@
 import { defaultExplanations, KvError } from "@quorate/api";
 import { errorText, hexId, noMember, parseHexId, toMemberId } from "@quorate/base";
-import { checkedPeerUrls, type Member } from "@quorate/member";
+import { checkedPeerUrls } from "@quorate/datadir";
+import type { Member } from "@quorate/member";
 import { goString, type MemberRecord } from "@quorate/state";
 import type { HttpCall } from "../http/http-call.ts";
 import { sendError, sendJson } from "../http/responses.ts";

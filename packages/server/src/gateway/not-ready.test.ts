@@ -3,9 +3,9 @@ import { createServer } from "node:http";
 import { newScheduler, silentLogger } from "@quorate/base";
 import { processClock } from "@quorate/base/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { config } from "@quorate/config/testing";
 import { Router } from "../endpoints/router.ts";
 import { openWaitingPorts } from "../listeners/waiting-ports.ts";
-import { config } from "../testing/flags.ts";
 
 async function listening(handle) {
   const server = createServer(handle);

@@ -4,8 +4,8 @@ import { newScheduler, toMemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
+import type { MemberUrl } from "@quorate/config";
 import { Router } from "../endpoints/router.ts";
-import type { MemberUrl } from "../flags/index.ts";
 import { HealthCounters } from "../metrics/health-counters.ts";
 import { ExtraListener, metricsOnly } from "./extra-listener.ts";
 

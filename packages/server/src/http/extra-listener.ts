@@ -9,7 +9,7 @@ import {
   TlsGate,
   type TlsGateOptions,
 } from "@quorate/platform";
-import type { MemberUrl } from "../flags/index.ts";
+import type { MemberUrl } from "@quorate/config";
 import { isSecure, listenOptions } from "../network/listen-addresses.ts";
 import { NodeHttpCall } from "./http-call.ts";
 import { requestUrl } from "./request-url.ts";

@@ -1,6 +1,6 @@
 import { createServer, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import { type Clock, type MemoryPool, type Scheduler } from "@quorate/base";
+import type { Clock, MemoryPool, Scheduler } from "@quorate/base";
 import { GuardLog, lastingPaths } from "@quorate/calls";
 import { GrpcServer, type GrpcServerObserver, refuseHttp } from "@quorate/grpc";
 import {
@@ -13,8 +13,8 @@ import {
   TlsGate,
   type ZapLogger,
 } from "@quorate/platform";
+import type { MemberUrl, ServerConfig } from "@quorate/config";
 import type { Router } from "../endpoints/router.ts";
-import type { MemberUrl, ServerConfig } from "../flags/index.ts";
 import { jsonLimitsOf } from "../gateway/json-values.ts";
 import { ExtraListener, metricsOnly } from "../http/extra-listener.ts";
 import { groupByAddress, isSecure, listenOptions } from "../network/listen-addresses.ts";

@@ -1,7 +1,8 @@
 import type { Socket } from "node:net";
 import { KvError } from "@quorate/api";
 import type { DatabaseSink, ClusterId, MemberId, Term, SnapshotFailure } from "@quorate/base";
-import { type Member, ownFeatures } from "@quorate/member";
+import type { Member } from "@quorate/member";
+import { ownFeatures } from "@quorate/datadir";
 import type { PeerAnswer, PeerBinaryAnswer, PeerHost } from "@quorate/peer";
 import type { Message, MessageChannel } from "@quorate/raft";
 import { encodeMemberJson } from "@quorate/state";

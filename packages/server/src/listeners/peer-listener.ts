@@ -1,7 +1,7 @@
 import { hexId, type Logger } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
-import type { ServerConfig } from "../flags/index.ts";
+import type { ServerConfig } from "@quorate/config";
 
 /**
  * Opens the peer ports, and logs that with etcd's messages.

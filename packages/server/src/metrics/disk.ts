@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
 import { type Disk, type FreeSpace, freeSpaceOf } from "@quorate/base";
-import { quarantinedIn } from "@quorate/member";
+import { quarantinedIn } from "@quorate/datadir";
+import type { ServerConfig } from "@quorate/config";
 import type { FileLoss } from "../disk/file-loss.ts";
 import type { StallDetector } from "../disk/stall-detector.ts";
-import type { ServerConfig } from "../flags/index.ts";
 import { zeroOrOne, type MetricsWriter, type Sample } from "./exposition.ts";
 
 /** The free space of the member's disks, their quarantined and missing folders, and whether they hang. */

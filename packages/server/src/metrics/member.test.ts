@@ -1,7 +1,7 @@
 import { noMember, toMemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { expect, test } from "vitest";
-import { config } from "../testing/flags.ts";
+import { config } from "@quorate/config/testing";
 import { MetricsWriter } from "./exposition.ts";
 import { serverMetrics } from "./member.ts";
 

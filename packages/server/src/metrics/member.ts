@@ -1,6 +1,6 @@
 import { hexId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { type FeatureGate, type ServerConfig, stageGates } from "../flags/index.ts";
+import { type FeatureGate, type ServerConfig, stageGates } from "@quorate/config";
 import { healthAlarmName } from "../status/alarm-text.ts";
 import { zeroOrOne, type MetricsWriter } from "./exposition.ts";
 

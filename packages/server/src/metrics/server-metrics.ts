@@ -1,9 +1,8 @@
 import { indexBytesMax } from "@quorate/base";
-import { compactsNearQuota, type Member } from "@quorate/member";
+import { compactsNearQuota } from "@quorate/datadir";
+import type { Member } from "@quorate/member";
 import type { PeerTransport } from "@quorate/peer";
-import { unenforcedNotices } from "../flags/enforceable.ts";
-import type { ServerConfig } from "../flags/index.ts";
-import { quorateVersion } from "../flags/version.ts";
+import { quorateVersion, type ServerConfig, unenforcedNotices } from "@quorate/config";
 import type { StatusMonitor } from "../status/monitor.ts";
 import type { CertificateWatch } from "../tls/certificate-watch.ts";
 import type { PortAccess } from "../tls/port-access.ts";

@@ -1,4 +1,5 @@
-import type { Member, MemberObserver } from "@quorate/member";
+import type { Member } from "@quorate/member";
+import type { MemberObserver } from "@quorate/datadir";
 import type { ApplyMetrics } from "./applies.ts";
 import { exponentialBounds, zeroOrOne, Histogram, type MetricsWriter } from "./exposition.ts";
 

@@ -3,8 +3,8 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { config } from "@quorate/config/testing";
 import { isPosix } from "../../../../tests/support/system.ts";
-import { config } from "../testing/flags.ts";
 import { checkAddresses } from "./listen-addresses.ts";
 
 let directory: string;

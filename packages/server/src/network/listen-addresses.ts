@@ -1,7 +1,7 @@
 import { connect, createServer, type ListenOptions, type Server } from "node:net";
 import { listenHost } from "@quorate/base";
 import { NodeDisk } from "@quorate/platform";
-import type { MemberUrl, ServerConfig } from "../flags/index.ts";
+import type { MemberUrl, ServerConfig } from "@quorate/config";
 
 export const isLocalSocket = ({ scheme }: MemberUrl): boolean => scheme === "unix" || scheme === "unixs";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { config } from "../testing/flags.ts";
+import { config } from "@quorate/config/testing";
 import { localAddress } from "./local-address.ts";
 
 const chosen = (urls: string, ...flags: string[]): string | undefined =>

@@ -1,6 +1,6 @@
 import { BlockList, isIP } from "node:net";
 import type { Logger } from "@quorate/base";
-import type { ServerConfig } from "../flags/index.ts";
+import type { ServerConfig } from "@quorate/config";
 
 /** Addresses that do not identify a host: loopback and unspecified addresses. */
 const unsuitable = new BlockList();

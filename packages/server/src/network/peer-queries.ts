@@ -12,7 +12,7 @@ import {
   type QueryOptions,
   sameUrls,
 } from "@quorate/peer";
-import { etcdVersion } from "../flags/index.ts";
+import { etcdVersion } from "@quorate/config";
 
 /** Time for which a host name that does not resolve is tried again. */
 const resolveMs = 5000;

@@ -2,7 +2,7 @@
 import { createSocket } from "node:dgram";
 import { isIP } from "node:net";
 import type { Endpoint } from "@quorate/client";
-import { storedMember } from "@quorate/member";
+import { storedMember } from "@quorate/datadir";
 import { hostLookups, NodeClock, NodeDisk } from "@quorate/platform";
 import {
   type CompleteFlags,
@@ -11,7 +11,7 @@ import {
   parseInitialCluster,
   type ServerConfig,
   withoutStart,
-} from "../flags/index.ts";
+} from "@quorate/config";
 import { urlText } from "./url-text.ts";
 
 /** Stands for the address of this machine until it is known. */

@@ -8,8 +8,8 @@ import {
 } from "@quorate/api";
 import type { Call, LeaseId, Steps, UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
-import type { Requester, Waiter } from "@quorate/member";
-import { type ApplyResult, RequestKind } from "@quorate/state";
+import { type Requester, type ApplyResult, RequestKind } from "@quorate/state";
+import type { Waiter } from "@quorate/member";
 import { authorOf } from "../calls/author.ts";
 import { queueWrite } from "../calls/client-write.ts";
 import type { CallContext, ServiceRoutes } from "../calls/context.ts";

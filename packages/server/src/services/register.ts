@@ -1,6 +1,7 @@
 import { type Answers, type CallServer, type Random, writeWindowBytes } from "@quorate/base";
 import { Routes, FairWriteQueue } from "@quorate/calls";
 import { LockQueue } from "@quorate/locks";
+import type { ServerConfig } from "@quorate/config";
 import { OpenAccess } from "../auth/open-access.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import { admit } from "../calls/admit.ts";
@@ -10,7 +11,6 @@ import { Headers } from "../calls/header.ts";
 import { OpenStreams } from "../calls/open-streams.ts";
 import { Quota } from "../calls/quota.ts";
 import { Redirects } from "../calls/redirects.ts";
-import type { ServerConfig } from "../flags/index.ts";
 import { registerAuth } from "./auth.ts";
 import { registerAuthors } from "./authors.ts";
 import { registerHealth } from "./health/health.ts";

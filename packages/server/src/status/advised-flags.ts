@@ -1,6 +1,6 @@
 /** The flags of this member that an advised command needs too. */
 import { resolve } from "node:path";
-import type { ServerConfig } from "../flags/index.ts";
+import type { ServerConfig } from "@quorate/config";
 
 const files = (paths: Readonly<Record<string, string>>): string[] =>
   Object.entries(paths).flatMap(([flag, path]) => (path === "" ? [] : [flag, resolve(path)]));

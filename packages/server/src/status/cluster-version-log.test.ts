@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { config } from "../testing/flags.ts";
+import { config } from "@quorate/config/testing";
 import { ServedMember } from "../testing/served-member.ts";
 import { logClusterVersion } from "./cluster-version-log.ts";
 

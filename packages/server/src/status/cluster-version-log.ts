@@ -1,6 +1,6 @@
 import { hexId, type Logger } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import type { ServerConfig } from "../flags/index.ts";
+import type { ServerConfig } from "@quorate/config";
 
 const short = (version: string): string => version.replace(/\.0$/, "");
 

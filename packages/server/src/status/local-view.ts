@@ -16,16 +16,8 @@ import {
   writeStallText,
 } from "@quorate/api";
 import { hexId, type LogIndex, type MemberId, noMember } from "@quorate/base";
-import {
-  handshakeFence,
-  isPendingVoter,
-  isSpare,
-  isStandby,
-  type Member,
-  type MemberOptions,
-  type RemoteMember,
-  zoneOf,
-} from "@quorate/member";
+import { handshakeFence, type Member, type MemberOptions } from "@quorate/member";
+import { isPendingVoter, isSpare, isStandby, type RemoteMember, zoneOf } from "@quorate/datadir";
 import type { ProgressStatus } from "@quorate/raft";
 import type { DiskState } from "../disk/stall-detector.ts";
 import { type Evidence, judge } from "./member-state.ts";

@@ -10,7 +10,8 @@ import {
   type MemberId,
   timedOut,
 } from "@quorate/base";
-import type { Member, RemoteMember } from "@quorate/member";
+import type { Member } from "@quorate/member";
+import type { RemoteMember } from "@quorate/datadir";
 import { raceUrls } from "@quorate/peer";
 
 /** `foreign`: the server does not have the path. `closed` also stands for a URL at which something else answers. */

@@ -14,7 +14,8 @@
  */
 import { type KnownSlowness, type SlowCause, slowCauses } from "@quorate/api";
 import { durationText, type MemberId, RepeatFilter, type Timer } from "@quorate/base";
-import type { MemberObserver, MemberPorts } from "@quorate/member";
+import type { MemberObserver } from "@quorate/datadir";
+import type { MemberPorts } from "@quorate/member";
 import type { CpuShortage } from "@quorate/platform";
 import { RecentDelays } from "./recent-delays.ts";
 import { RoundTrips } from "./round-trips.ts";

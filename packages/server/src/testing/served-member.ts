@@ -17,7 +17,11 @@ import {
   type GrpcStreamHandler,
   type GrpcUnaryHandler,
 } from "@quorate/grpc";
-import { type ClusterDirectory, Member, openMember, type PeerLink, Storage } from "@quorate/member";
+import { type ClusterDirectory, Member, type PeerLink } from "@quorate/member";
+import { openMember } from "@quorate/machine";
+import { Storage } from "@quorate/datadir";
+import type { ServerConfig } from "@quorate/config";
+import { config as configOf } from "@quorate/config/testing";
 import { AuditLog } from "../audit/audit-log.ts";
 import { runJob } from "../auth/bcrypt.ts";
 import type { JwtTokens } from "../auth/jwt.ts";
@@ -26,14 +30,12 @@ import { Users } from "../auth/users.ts";
 import { memberOptions } from "../boot/member-options.ts";
 import type { OpenStreams } from "../calls/open-streams.ts";
 import { Refusals } from "../calls/refusals/refusals.ts";
-import type { ServerConfig } from "../flags/index.ts";
 import { MetricsWriter } from "../metrics/exposition.ts";
 import { ServerMetrics } from "../metrics/server-metrics.ts";
 import { registerServices } from "../services/register.ts";
 import { type MonitorParts, StatusMonitor } from "../status/monitor.ts";
 import { RefusedClients } from "../status/refused-clients.ts";
 import { ClientCertificates } from "../tls/client-certificates.ts";
-import { config as configOf } from "./flags.ts";
 
 /** A small limit, so that a test needs few unread responses to reach it. */
 const answerBytesMax = 1024 * 1024;

@@ -1,6 +1,6 @@
 import { Certificates } from "@quorate/platform/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { readCommand } from "../flags/read-command.ts";
+import { readCommand } from "@quorate/config";
 import { openTlsPolicies } from "./policies.ts";
 
 test("a member starts with an error in its log if it has only the renewed certificate of its CA", async () => {

@@ -18,7 +18,7 @@ import {
   opensslCipher,
   type ServerConfig,
   type TlsConfig,
-} from "../flags/index.ts";
+} from "@quorate/config";
 
 /** TLS policies by port. Undefined if neither certificates nor CAs are configured. */
 export interface TlsPolicies {

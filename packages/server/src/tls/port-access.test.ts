@@ -1,8 +1,8 @@
-import { profileOf } from "@quorate/member";
+import { profileOf } from "@quorate/datadir";
 import { MemoryCluster } from "@quorate/member/testing";
 import { Certificates } from "@quorate/platform/testing";
 import { expect, onTestFinished, test } from "vitest";
-import { readCommand } from "../flags/read-command.ts";
+import { readCommand } from "@quorate/config";
 import { PortAccess } from "./port-access.ts";
 
 function withoutCommonName() {

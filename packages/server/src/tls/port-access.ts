@@ -4,8 +4,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { MemberOptions, PeerCaller } from "@quorate/member";
 import { commonName, revokedInChain, type TlsPolicy } from "@quorate/platform";
-import { listensWithTls, type ServerConfig } from "../flags/index.ts";
-import { securedUrls } from "../flags/verify.ts";
+import { listensWithTls, securedUrls, type ServerConfig } from "@quorate/config";
 import type { TlsPolicies } from "./policies.ts";
 
 /** The client port knows a user by the common name, which also outlives a renewal. */

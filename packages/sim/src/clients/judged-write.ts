@@ -1,5 +1,5 @@
-import { anonymous, type Member, type Waiter } from "@quorate/member";
-import type { ApplyResult } from "@quorate/state";
+import { anonymous, type ApplyResult } from "@quorate/state";
+import type { Member, Waiter } from "@quorate/member";
 import { EventKind } from "../time/scheduler.ts";
 import type { World } from "../world.ts";
 import { withOperationNumber } from "./operation-number.ts";

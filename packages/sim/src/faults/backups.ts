@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { silentLogger } from "@quorate/base";
-import { hashOfFile, newCluster, restoreBackup } from "@quorate/member";
+import { hashOfFile, newCluster, restoreBackup } from "@quorate/datadir";
 import { type Directory, Inode } from "../disk/directory-tree.ts";
 import { SimDisk } from "../disk/disk.ts";
 import { DiskPort } from "../disk/disk-port.ts";

@@ -1,5 +1,6 @@
 import { type LogIndex, type MemberId, noMember, type Term } from "@quorate/base";
-import type { Member, Storage } from "@quorate/member";
+import type { Member } from "@quorate/member";
+import type { Storage } from "@quorate/datadir";
 import { type ConfState, type HardState, type Message, MessageType } from "@quorate/raft";
 import type { Host } from "../network/host.ts";
 import { Amnesia } from "./amnesia.ts";

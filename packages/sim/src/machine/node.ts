@@ -8,16 +8,9 @@ import {
   noMember,
   silentLogger,
 } from "@quorate/base";
-import {
-  BootError,
-  Member,
-  type MemberOptions,
-  type MemberPorts,
-  openMember,
-  type MemberStopReason,
-  Storage,
-  type WaitingHost,
-} from "@quorate/member";
+import { BootError, Storage } from "@quorate/datadir";
+import { Member, type MemberOptions, type MemberPorts, type MemberStopReason, type WaitingHost } from "@quorate/member";
+import { openMember } from "@quorate/machine";
 import type { HardState, Message, MessageChannel } from "@quorate/raft";
 import { type Directory, Inode } from "../disk/directory-tree.ts";
 import { DiskPort } from "../disk/disk-port.ts";

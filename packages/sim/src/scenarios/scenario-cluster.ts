@@ -1,7 +1,7 @@
 import { type LogIndex, type MemberId, utf8Decode, utf8Encode } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { valueOf } from "@quorate/mvcc";
-import type { ApplyResult } from "@quorate/state";
+import { type ApplyResult, anonymous } from "@quorate/state";
 import { Clients } from "../clients/clients.ts";
 import type { CrashMode } from "../disk/disk.ts";
 import { checkClientHistory } from "../clients/history-check.ts";
@@ -18,7 +18,6 @@ import { Attempt } from "./attempt.ts";
 import { hashOf } from "./hash.ts";
 import { Waits } from "./waits.ts";
 import { MemberOutput } from "./member-output.ts";
-import { anonymous } from "@quorate/member";
 
 /** A scripted test of the fault catalogue. */
 export interface Scenario {

@@ -1,6 +1,6 @@
 /** A member joins over a link with a limited rate, while a client writes: M46, M47, M48. */
 import { largestLimits, type MemberId } from "@quorate/base";
-import { bootstrapRow } from "@quorate/member";
+import { bootstrapRow } from "@quorate/datadir";
 import { MessageType } from "@quorate/raft";
 import type { CheckId } from "../invariants/violation.ts";
 import type { Scenario, ScenarioCluster } from "./scenario-cluster.ts";

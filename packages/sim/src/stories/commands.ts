@@ -9,7 +9,7 @@ import {
   planRecovery,
   recoverCluster,
   type ToolPorts,
-} from "@quorate/member";
+} from "@quorate/machine";
 import { directoryFor } from "../network/cluster-directory.ts";
 import { ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";

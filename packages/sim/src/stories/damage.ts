@@ -1,5 +1,5 @@
 /** Steps that damage the log or the database of killed members. */
-import type { RestorePorts } from "@quorate/member";
+import type { RestorePorts } from "@quorate/datadir";
 import { decodeEntry } from "@quorate/raft";
 import { readRecords, RecordType, type WalRecord } from "@quorate/wal";
 import type { Judge } from "./judge.ts";

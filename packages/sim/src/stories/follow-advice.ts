@@ -6,7 +6,7 @@ import {
   holdersOf,
   inspectDirectory,
   salvageBackup,
-} from "@quorate/member";
+} from "@quorate/datadir";
 import { restoredFiles } from "../faults/backups.ts";
 import { check } from "../invariants/violation.ts";
 import { simulateInit, simulateRecover } from "./commands.ts";

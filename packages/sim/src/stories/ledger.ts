@@ -2,7 +2,8 @@
  * Follows each acknowledged write from disk to disk. It shares no decision with the product, and has only one excuse: an
  * operator has seen the write, and has agreed to drop it.
  */
-import type { Member, RestorePorts } from "@quorate/member";
+import type { Member } from "@quorate/member";
+import type { RestorePorts } from "@quorate/datadir";
 import { check } from "../invariants/violation.ts";
 import { holds, type StoryMachine, valueFor } from "./machine.ts";
 import type { Site } from "./site.ts";

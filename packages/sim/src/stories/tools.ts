@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { silentLogger } from "@quorate/base";
-import type { RestorePorts } from "@quorate/member";
+import type { RestorePorts } from "@quorate/datadir";
 import { DiskPort } from "../disk/disk-port.ts";
 import { ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";

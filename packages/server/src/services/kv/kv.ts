@@ -16,8 +16,9 @@ import {
 } from "@quorate/api";
 import { AbortError, type Answers, type Call, type Steps, type UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
-import type { ReadWaiter, Requester } from "@quorate/member";
+import type { ReadWaiter } from "@quorate/member";
 import {
+  type Requester,
   type AuthStore,
   checkDeleteRange,
   checkPut,

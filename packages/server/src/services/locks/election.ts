@@ -7,7 +7,7 @@ import {
   newPutRequest,
 } from "@quorate/api";
 import { AbortError, copyBytes, emptyBytes, equalBytes, type LeaseId, type StreamCall } from "@quorate/base";
-import type { Requester } from "@quorate/member";
+import type { Requester } from "@quorate/state";
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/mvcc";
 import {
   type LockQueue,

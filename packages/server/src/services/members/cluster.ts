@@ -1,6 +1,7 @@
 import { ClusterMethods, type Member as ApiMember, type MemberListResponse } from "@quorate/api";
 import type { Call } from "@quorate/base";
-import { asRequested, type ChangeCaller, type Member } from "@quorate/member";
+import { asRequested } from "@quorate/datadir";
+import type { ChangeCaller, Member } from "@quorate/member";
 import type { MemberRecord, Requester } from "@quorate/state";
 import { tokenOf } from "../../auth/users.ts";
 import { clientName } from "../../calls/admit.ts";

@@ -1,4 +1,4 @@
-import type { ServerConfig } from "../../flags/index.ts";
+import type { ServerConfig } from "@quorate/config";
 
 export interface WatchServiceOptions {
   /** Interval of progress notifications for quiet watchers. */

@@ -1,8 +1,8 @@
 import { encodeDeleteRangeRequest, newDeleteRangeRequest } from "@quorate/api";
 import { emptyBytes, type LeaseId, utf8Encode } from "@quorate/base";
-import { anonymous, type Member } from "@quorate/member";
+import { anonymous, RequestKind } from "@quorate/state";
+import type { Member } from "@quorate/member";
 import { LockQueue, createdAt, putKeyOp } from "@quorate/locks";
-import { RequestKind } from "@quorate/state";
 import type { RandomStream } from "../../time/random-stream.ts";
 import { EventKind } from "../../time/scheduler.ts";
 import type { World } from "../../world.ts";

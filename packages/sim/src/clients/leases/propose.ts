@@ -1,6 +1,5 @@
-import type { Member } from "@quorate/member";
-import type { ApplyResult } from "@quorate/state";
-import { anonymous, patientCaller } from "@quorate/member";
+import { type Member, patientCaller } from "@quorate/member";
+import { type ApplyResult, anonymous } from "@quorate/state";
 
 /** Proposes a request. Rejects when its outcome is unknown. */
 export function proposeAndWait(member: Member, kind: number, body: Uint8Array): Promise<ApplyResult> {

@@ -1,0 +1,14 @@
+export type { AutoCompaction, DiscoveryConfig, FeatureGate, ServerConfig, TlsConfig } from "./config.ts";
+export { isSelfSigned, listensWithTls, unenforcedNotices } from "./enforceable.ts";
+export { parseDurationMs, ValueError } from "./go-values.ts";
+export { helpText, usageText } from "./help.ts";
+export { type CompleteFlags, type GivenFlags, withoutStart } from "./load.ts";
+export type { FlagProblem, ServerCommand } from "./outcome.ts";
+export { goErrorText, readCommand } from "./read-command.ts";
+export { ownFlags } from "./table-own.ts";
+export { featureGates, stageGates } from "./table-service.ts";
+export { serverFlags, variableOf } from "./table.ts";
+export { opensslCipher } from "./tls-names.ts";
+export { type MemberUrl, parseInitialCluster } from "./urls.ts";
+export { securedUrls } from "./verify.ts";
+export { etcdVersion, quorateCommit, quorateVersion, versionText } from "./version.ts";

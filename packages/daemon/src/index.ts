@@ -1,0 +1,1 @@
+export { runServer, type UsageOutput } from "./process/run-server.ts";

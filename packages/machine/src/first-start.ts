@@ -1,0 +1,275 @@
+/** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
+import { hexId, invariant, type MemberId, RepeatFilter, toClusterId, whyUnanswered } from "@quorate/base";
+import {
+  branchOutcomeOf,
+  clusterOf,
+  type Handshake,
+  hasDivergentWrites,
+  haveDiverged,
+  type JoinDecision,
+  type JoinerInfo,
+  type MemberOptions,
+  ofKind,
+  type RemoteCluster,
+} from "@quorate/member";
+import {
+  BootError,
+  type BootstrapPlan,
+  emptyWitnessFile,
+  memberIdFor,
+  newCluster,
+  readWitnessFile,
+  writeWitnessFile,
+} from "@quorate/datadir";
+import { checkDescription, planJoin, planNew, tellOfEmptyStart } from "./bootstrap.ts";
+import type { PeersFacts } from "./peers-verdict.ts";
+import type { StartPorts } from "./start-ports.ts";
+import { obstacleText } from "./start-text.ts";
+import {
+  awaitedBootstrap,
+  type SeedPeerAnswer,
+  decideStart,
+  hasRun,
+  needsAnswers,
+  type Obstacle,
+  type StartFacts,
+  type Urls,
+} from "./start-verdict.ts";
+import { DirectoryChanged, emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
+import { damageText, waitingText } from "./waiting-text.ts";
+
+/** The time that the leader gets for a replacement, which takes several membership changes. */
+const decideMs = 30_000;
+const retryMs = 250;
+const warnMs = 10_000;
+
+/** The member must ask again. */
+interface Waiting {
+  readonly kind: "wait";
+  readonly reason: string;
+  readonly obstacle?: Obstacle;
+}
+
+const waitingFor = (options: MemberOptions, obstacle: Obstacle): Waiting => ({
+  kind: "wait",
+  reason: obstacleText(options, obstacle),
+  obstacle,
+});
+
+function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): BootstrapPlan {
+  return {
+    kind: "join",
+    memberId,
+    clusterId: toClusterId(clusterId),
+    remotes: members.filter(({ id }) => id !== memberId),
+  };
+}
+
+async function askSeedPeer(options: MemberOptions, { machines }: StartPorts, urls: Urls): Promise<SeedPeerAnswer> {
+  const { name, advertisePeerUrls: peerUrls, initialClusterToken: token } = options;
+  const found = options.rejoin === true ? await machines.ask(urls, "find", { name, peerUrls }) : undefined;
+  const finding = found?.kind === "answer" ? found.value : undefined;
+  const mayHaveList =
+    found === undefined ||
+    finding !== undefined ||
+    found.kind === "foreign" ||
+    (found.kind === "unknown" && found.isOpen);
+  const list = mayHaveList ? await machines.members(urls) : undefined;
+  const cluster = list?.kind === "answer" ? list.value : undefined;
+  const isClosed = list?.kind === "closed" || found?.kind === "closed";
+  if (cluster === undefined && !isClosed && options.bootstrapsWithMajority !== true) {
+    const report = await machines.ask(urls, "report", {});
+    const isWaiting = report.kind === "answer" && report.value.kind === "waiting" && report.value.condition === "empty";
+    const error = report.kind === "unknown" && !report.isLate ? report.why : undefined;
+    return { urls, finding, cluster, isWaiting, error };
+  }
+  if (cluster?.members.some(hasRun) !== true) return { urls, finding, cluster };
+  const compared = await machines.ask(urls, "token", { token });
+  return { urls, finding, cluster, hasSameToken: compared.kind === "answer" && compared.value.isSame };
+}
+
+/** @param asksAlways asks the seed peers even if `decideStart` does not need their answers. */
+async function collectFacts(options: MemberOptions, ports: StartPorts, asksAlways = false): Promise<StartFacts> {
+  const { initialCluster, initialClusterToken: token, name } = options;
+  const line = ports.joiner === undefined ? options.initialClusterState : "join";
+  const rejoin = options.rejoin === true ? "on" : "off";
+  const memory = readWitnessFile(options, ports.disk);
+  const others = new Map([...initialCluster].filter(([other]) => other !== name));
+  // Earlier witnesses are asked only after a loss of data. Otherwise only the members in `--initial-cluster` matter.
+  const all = new Map(
+    [...(memory.hasLostData ? memory.witnesses : []), ...others.values()].map((urls) => [urls.join(), urls]),
+  );
+  const ask = async (urls: Urls): Promise<SeedPeerAnswer> =>
+    asksAlways || needsAnswers({ line, rejoin })
+      ? await askSeedPeer(options, ports, urls)
+      : { urls, cluster: undefined, finding: undefined };
+  const seedPeers = await Promise.all([...all.values()].map(ask));
+  const peerUrls = [...(initialCluster.get(name) ?? options.advertisePeerUrls)].sort();
+  const { clusterId, members } = newCluster(initialCluster, token);
+  const initial = { clusterId, self: memberIdFor(peerUrls, token), ids: members.map(({ id }) => id) };
+  const awaited = options.bootstrapsWithMajority === true ? new Map() : others;
+  return { line, rejoin, peerUrls, awaited, initial, seedPeers, memory };
+}
+
+async function askLeader(joiner: JoinerInfo, { machines }: StartPorts, urls: Urls): Promise<JoinDecision> {
+  const result = await machines.ask(urls, "rejoin", joiner, { workMs: decideMs });
+  if (result.kind === "answer") return result.value;
+  const why = result.kind === "foreign" ? "it does not know this request" : whyUnanswered(result);
+  return { kind: "wait", reason: `${urls.join(",")} has not decided (${why})` };
+}
+
+/** Tells the peers of the lost disk if this machine has the member's URL. The same name alone proves no loss. */
+async function tellOfLoss(ports: StartPorts, obstacle: Obstacle, peerUrls: Urls): Promise<void> {
+  if (obstacle.kind !== "lost" && obstacle.kind !== "other-token") return;
+  const { cluster } = obstacle.peer;
+  const listed = cluster?.members.find(({ id }) => id === obstacle.id)?.peerUrls ?? [];
+  if (cluster !== undefined && listed.some((url) => peerUrls.includes(url)))
+    await tellOfEmptyStart(cluster, obstacle.id, ports);
+}
+
+/** Asserts that joining through `urls` drops no write unasked, because the machine then quarantines its files. */
+function assertLeavesNoWrite({ leaving, removed, reports }: PeersFacts, urls: Urls): void {
+  const asked = ofKind(reports, "member").flatMap(({ url, handshake }) => (urls.includes(url) ? handshake : []));
+  const mustJoin = leaving === undefined || asked.some((one) => branchOutcomeOf(leaving, one) === "joins");
+  invariant(mustJoin, "a member leaves its branch for one that it need not join");
+  const lacksWrites = (one: Handshake): boolean =>
+    removed?.clusterId === one.clusterId && haveDiverged(removed, one) && hasDivergentWrites(removed, one);
+  invariant(!asked.every(lacksWrites), "a removed member quarantines divergent writes");
+}
+
+async function act(
+  options: MemberOptions,
+  ports: StartPorts,
+  facts: StartFacts | PeersFacts,
+  machine: WaitingMachine,
+): Promise<BootstrapPlan | Waiting> {
+  const { action, memory } = decideStart(facts);
+  const line = facts.line === "start" ? "quorate start" : "--rejoin";
+  if (machine.reservations !== undefined)
+    machine.reservations.isApplying = action.kind === "ask-leader" || action.kind === "enter";
+  await writeWitnessFile(options, ports.disk, memory);
+  switch (action.kind) {
+    case "bootstrap":
+      return await planNew(options, ports);
+    case "join-prepared":
+      return await planJoin(options, ports, {
+        hasWaited: machine.awaitsBootstrap,
+        whyWait: async () => {
+          const obstacle = awaitedBootstrap(
+            await collectFacts({ ...options, bootstrapsWithMajority: false }, ports, true),
+          );
+          return obstacle && waitingFor(options, obstacle);
+        },
+      });
+    case "apply": {
+      invariant(ports.joiner !== undefined, "only quorate join has a joiner");
+      const assigned = await ports.joiner.apply(machine);
+      return "waitsFor" in assigned
+        ? { kind: "wait", reason: assigned.waitsFor }
+        : joinPlan(assigned, assigned.memberId);
+    }
+    case "ask-leader": {
+      if (facts.line === "start") assertLeavesNoWrite(facts, action.urls);
+      const decision = await askLeader(machine.joiner, ports, action.urls);
+      if (decision.kind === "absent") {
+        if (facts.line !== "start") return await act(options, ports, { ...facts, rejoin: "declined" }, machine);
+        return { kind: "wait", reason: waitingText(options, { kind: "operator" }, []) };
+      }
+      if (decision.kind === "join") {
+        ports.logger.log("info", `${line}: joining the running cluster`, { "local-member-id": hexId(decision.id) });
+        return joinPlan(decision, decision.id);
+      }
+      if (decision.kind === "wait") return { kind: "wait", reason: decision.reason };
+      throw new BootError(`${line}: ${decision.reason}; stop it first, or give this member another name and peer URL`);
+    }
+    case "keep-reservation": {
+      invariant(machine.directory.condition === "empty", "a machine with files bootstraps a cluster");
+      const reply = await machine.reservations?.decide(action.reservation.id);
+      if (reply?.kind !== "done") return { kind: "wait", reason: reply?.why ?? "" };
+      const { clusterId, members } = clusterOf(action.reservation);
+      const self = members.find(({ name }) => name === options.name);
+      if (self !== undefined) return { kind: "new", memberId: self.id, clusterId, members };
+      throw new BootError(`quorate init has met --data-dir ${options.dataDir} under another name; correct --name`);
+    }
+    case "enter": {
+      invariant(machine.directory.condition === "empty", "a machine quarantines its files for a cluster of etcd");
+      const reason = await machine.checkVersion(action.cluster.members);
+      return reason === undefined ? joinPlan(action.cluster, action.id) : { kind: "wait", reason };
+    }
+    case "await":
+      // Check the version first. Otherwise the advice could make the operator add a member that can never start.
+      if (action.need.kind === "own-member") await machine.checkVersion(action.need.members);
+      if (action.need.kind === "quorum" && facts.line === "start" && facts.condition === "damaged")
+        return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };
+      return { kind: "wait", reason: waitingText(options, action.need, facts.line === "start" ? facts.reports : []) };
+    case "reopen":
+      throw new DirectoryChanged("the branch that this machine wants to join has no leader; opening its files again");
+    case "stop":
+      throw new BootError(`this member cannot quarantine its files, and so cannot join again: ${action.why}`);
+    case "wait":
+    case "refuse": {
+      await tellOfLoss(ports, action.obstacle, facts.peerUrls);
+      const waiting = waitingFor(options, action.obstacle);
+      if (action.kind === "wait") return waiting;
+      throw new BootError(waiting.reason);
+    }
+  }
+}
+
+/** How a start mode waits. With etcd's flags, it opens its ports only if it must wait. */
+function mannerOf({ rejoin, electionMs }: MemberOptions, { peers, joiner }: StartPorts) {
+  const pauseMs = Math.min(1000, electionMs);
+  if (peers !== undefined)
+    return { listens: "at-once", pauseMs, message: "this machine waits for its cluster" } as const;
+  if (joiner !== undefined) return { listens: "at-once", pauseMs: retryMs, message: "join: waiting" } as const;
+  if (rejoin === true)
+    return { listens: "later", pauseMs: retryMs, message: "--rejoin: waiting before this member is replaced" } as const;
+  return { listens: "later", pauseMs: retryMs, message: "waiting before this member bootstraps a cluster" } as const;
+}
+
+/**
+ * Determines the ID and the cluster of a member without a log. It may wait for other machines. The caller closes `machine`.
+ *
+ * @throws BootError if the flags contradict each other or the cluster. DirectoryChanged.
+ */
+export async function findJoinPlan(
+  options: MemberOptions,
+  ports: StartPorts,
+  machine: WaitingMachine,
+): Promise<BootstrapPlan> {
+  const { clock, disk, logger, peers } = ports;
+  const { listens, pauseMs, message } = mannerOf(options, ports);
+  // A mistake in the flags explains more than the answers of the others.
+  if (listens === "later" && options.rejoin !== true && options.initialClusterState === "new")
+    await checkDescription(options, ports.directory);
+  if (listens === "at-once") await machine.listen();
+  const repeats = new RepeatFilter(() => clock.nowMs(), warnMs);
+  for (; ; await machine.pause(pauseMs)) {
+    const facts = await (peers === undefined ? collectFacts(options, ports) : machine.facts(peers));
+    if (machine.directory.hasChanged()) throw new DirectoryChanged();
+    const result = await act(options, ports, facts, machine);
+    if (machine.directory.hasChanged()) throw new DirectoryChanged();
+    if (result.kind === "join") await writeWitnessFile(options, disk, emptyWitnessFile);
+    if (result.kind !== "wait") return result;
+    const { reason, obstacle } = result;
+    if (reason !== machine.reason) repeats.clear();
+    machine.reason = reason;
+    machine.awaitsBootstrap = obstacle?.kind === "silent-members" || obstacle?.kind === "no-cluster-yet";
+    if (listens === "later") await machine.listen();
+    if (obstacle?.kind === "silent-members") ports.onMissingMembers?.(obstacle);
+    if (repeats.passes(reason)) logger.log("warn", message, { reason, directory: machine.directory.text });
+  }
+}
+
+/** Like `findJoinPlan` with etcd's flags, for a log that is open but has no entries. */
+export async function planFirstStart(
+  options: MemberOptions,
+  { peers: _, ...ports }: StartPorts,
+): Promise<BootstrapPlan> {
+  const machine = new WaitingMachine(options, ports, { ...emptyDirectory, hasChanged: () => false });
+  try {
+    return await findJoinPlan(options, ports, machine);
+  } finally {
+    await machine.close();
+  }
+}

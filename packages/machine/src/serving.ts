@@ -1,0 +1,29 @@
+/** Waits until a bootstrapped or recovered cluster serves. */
+import { sleepOn } from "@quorate/base";
+import { askReport, type At, isLed, type Report } from "@quorate/member";
+import type { LifecycleTool } from "./tool.ts";
+
+const pollMs = 100;
+
+/** Tells whether a member has a leader, is not fenced, and has published, which shows that a leader has committed. */
+export const serves = (report: Report): boolean =>
+  report.kind === "member" && isLed(report) && report.handshake.isPublished && report.handshake.fence === undefined;
+
+/** Asks each machine until `isDone` holds for it. @returns the last reports, also after the timeout. */
+export function whenAll(
+  { clock, machines }: LifecycleTool,
+  urls: readonly string[],
+  isDone: (report: At) => boolean,
+  timeoutMs: number,
+): Promise<At[]> {
+  const endMs = clock.nowMs() + timeoutMs;
+  return Promise.all(
+    urls.map(async (url) => {
+      for (;;) {
+        await sleepOn(clock, pollMs);
+        const report = await askReport(machines, url);
+        if (isDone(report) || clock.nowMs() >= endMs) return report;
+      }
+    }),
+  );
+}

@@ -1,0 +1,78 @@
+/**
+ * Ends the fence of a member that has never published, and starts again with an empty directory. Tools retry failed
+ * joins that way. The member may have voted with its first disk, so it needs a vote floor, as a copy does. The floor
+ * comes from a member with a quorum, or from the other voters.
+ */
+import { hexId, type Job, type MemberId, noMember } from "@quorate/base";
+import type { Floor } from "@quorate/datadir";
+import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
+import type { CoreContext } from "../../core-context.ts";
+import { CopyWait } from "./copy-wait.ts";
+import type { Handshakes } from "../handshake/handshakes.ts";
+import { hasPublished, type OwnHandshake } from "../handshake/own-handshake.ts";
+import type { OwnFence } from "./own-fence.ts";
+import { floorTermMax } from "./vote-floor.ts";
+import type { PeerState } from "../handshake/peer-state.ts";
+
+/**
+ * Returns the vote floor for the new disk of member `id`, or undefined if that member is unknown or has published. Call
+ * this after a linearizable read.
+ */
+export function confirmNewDisk({ membership, node, storage }: CoreContext, id: MemberId): Floor | undefined {
+  if (membership.get(id) === undefined || hasPublished(storage.stateMachine, id)) return undefined;
+  return { term: node.term, log: { term: node.termAt(node.commit) ?? 0, index: node.commit } };
+}
+
+/** Asks the peers to accept this member's new disk, while the member is fenced with an empty directory. */
+export class Adoption {
+  readonly #context: CoreContext;
+  readonly #handshakes: Handshakes;
+  readonly #own: OwnHandshake;
+  readonly #fence: OwnFence;
+  readonly #job: Job;
+
+  constructor(context: CoreContext, handshakes: Handshakes, own: OwnHandshake, fence: OwnFence) {
+    this.#context = context;
+    this.#handshakes = handshakes;
+    this.#own = own;
+    this.#fence = fence;
+    this.#job = context.tasks.job();
+  }
+
+  review(): void {
+    if (!this.#job.isDue() || this.#context.storage.identity.record.loss?.isFenced !== true) return;
+    const own = this.#own.for();
+    if (!isEmpty(own)) return;
+    const peers = this.#handshakes.all().filter(({ isReachable, conflict }) => isReachable && !conflict?.forkedAt);
+    const helpers = peers.filter(
+      ({ handshake }) => handshake?.lead !== noMember && handshake?.about?.isPublished === false,
+    );
+    const helper = helpers.find(({ id, handshake }) => handshake?.lead === id) ?? helpers[0];
+    if (helper !== undefined) return this.#job.run(() => this.#ask(helper, own));
+    // Without a leader, the reports of the other voters can confirm that this member has never published.
+    const reports = new CopyWait(own.id, 0n);
+    for (const { handshake } of peers)
+      if (handshake?.about?.runId === own.runId && !handshake.about.isPublished) reports.onReport(handshake);
+    const floor = reports.reportedFloor(own);
+    if (floor === undefined || reports.awaited(own, new Set()).length > 0) return;
+    this.#adopt(floor, "the other voters report that this member has never published");
+  }
+
+  async #ask({ id }: PeerState, own: Handshake): Promise<void> {
+    const { machines, requestTimeoutMs: workMs } = this.#context;
+    const request = { clusterId: own.clusterId, id: own.id };
+    const result = await machines.ask(this.#handshakes.urlsOf(id), "newDisk", request, { workMs });
+    const floor = result.kind === "answer" ? result.value.floor : undefined;
+    if (floor === undefined || !this.#handshakes.isRunning) return;
+    this.#adopt(floor, `member ${hexId(id)} has a quorum, and confirms that this member has never published`);
+  }
+
+  #adopt(floor: Floor, reason: string): void {
+    if (floor.term > floorTermMax) return;
+    const { disk } = this.#context.storage.identity.record;
+    const known = this.#handshakes.all().map(({ handshake }) => handshake?.about?.disk?.generation ?? 0);
+    // Members that are down may know a later generation than the reachable ones, but not one after this index.
+    const generation = 1 + Math.max(disk.generation, floor.log.index, ...known);
+    this.#fence.lift(floor, reason, { disk: { ...disk, generation }, loss: undefined });
+  }
+}

@@ -1,0 +1,116 @@
+import { encodeLeaseCheckpointRequest } from "@quorate/api";
+import { IdMap, type LeaseId } from "@quorate/base";
+import type { LeaseState, ApplyResult } from "@quorate/state";
+import type { MemberOptions } from "../options.ts";
+import type { Waiter } from "../requests/pending-proposals.ts";
+
+/** Default interval of the checkpoints of a lease. */
+const intervalMsDefault = 5 * 60_000;
+/** Maximum number of leases in one request. */
+const leasesMax = 1000;
+/** Stands for the request of an earlier leader. Own requests count from 1. */
+const inherited = 0;
+
+/** A lease and when it ends, by the lease clock. */
+export interface LeaseExpiry {
+  readonly id: LeaseId;
+  readonly endMs: number;
+}
+
+/**
+ * The leader replicates the remaining time of long leases in checkpoints, if the feature is on. So the next leader does
+ * not start them with their whole time.
+ *
+ * A renewal first replaces the checkpoint with 0, which means the whole time. Otherwise the next leader would end the
+ * lease earlier than its client was told. Some checkpoints are invisible to this leader but known to others, and count
+ * too:
+ *
+ * - those that it has proposed and that are not applied yet;
+ * - those of earlier leaders, because members forget checkpoints at a restart unless `LeaseCheckpointPersist` is on.
+ */
+export class LeaseCheckpoints {
+  /** 0 means that there are no checkpoints. */
+  readonly #intervalMs: number;
+  readonly #propose: (body: Uint8Array, waiter: Waiter<ApplyResult>) => void;
+  #due: LeaseExpiry[] = [];
+  /** Leases with a checkpoint that only other members may know, and the number of the request that contained it. */
+  #uncertain: IdMap<LeaseId, number> = new IdMap();
+  #serial = 0;
+
+  /** @param propose proposes a `LeaseCheckpointRequest` in the leader's term, in the order of the calls. */
+  constructor(
+    { leaseCheckpoints, leaseCheckpointMs }: Pick<MemberOptions, "leaseCheckpoints" | "leaseCheckpointMs">,
+    propose: (body: Uint8Array, waiter: Waiter<ApplyResult>) => void,
+  ) {
+    this.#intervalMs = leaseCheckpoints === true ? (leaseCheckpointMs ?? intervalMsDefault) : 0;
+    this.#propose = propose;
+  }
+
+  /** Returns when the next checkpoint of a lease is due: never for a short one. */
+  nextAt(ttlMs: number, nowMs: number): number {
+    return this.#hasCheckpoints(ttlMs) ? nowMs + this.#intervalMs : Number.POSITIVE_INFINITY;
+  }
+
+  #hasCheckpoints(ttlMs: number): boolean {
+    return this.#intervalMs > 0 && ttlMs > this.#intervalMs;
+  }
+
+  /** Registers a lease from the time before this member led. */
+  inherit({ id, ttlSeconds }: LeaseState): void {
+    if (this.#hasCheckpoints(ttlSeconds * 1000)) this.#uncertain.set(id, inherited);
+  }
+
+  add(lease: LeaseExpiry): void {
+    this.#due.push(lease);
+  }
+
+  /** Forgets a lease that has ended. */
+  forget(id: LeaseId): void {
+    this.#uncertain.delete(id);
+  }
+
+  /** Forgets all leases when the leader changes. */
+  clear(): void {
+    this.#due = [];
+    this.#uncertain = new IdMap();
+  }
+
+  /** Proposes the checkpoints that are due. */
+  send(nowMs: number): void {
+    if (this.#due.length === 0) return;
+    const checkpoints = this.#due
+      .splice(0, leasesMax)
+      .map(({ id, endMs }) => ({ id, remainingTtl: Math.ceil((endMs - nowMs) / 1000) }))
+      // 0 would mean the full time.
+      .filter(({ remainingTtl }) => remainingTtl > 0);
+    if (checkpoints.length === 0) return;
+    this.#serial += 1;
+    const serial = this.#serial;
+    for (const { id } of checkpoints) this.#uncertain.set(id, serial);
+    const settle = (): void => {
+      for (const { id } of checkpoints) this.#onApplied(id, serial);
+    };
+    // After a failure it may still be applied.
+    this.#propose(encodeLeaseCheckpointRequest({ checkpoints }), { settle, fail: () => undefined });
+  }
+
+  #onApplied(id: LeaseId, serial: number | undefined): void {
+    if (this.#uncertain.get(id) === serial) this.#uncertain.delete(id);
+  }
+
+  /**
+   * Waits until no member has a checkpoint of the lease.
+   *
+   * @param find returns the current state of the lease, or throws.
+   */
+  async clearCheckpoint(find: () => LeaseState): Promise<void> {
+    for (;;) {
+      const { id, remainingTtlSeconds } = find();
+      const serial = this.#uncertain.get(id);
+      if (remainingTtlSeconds === 0 && serial === undefined) return;
+      const body = encodeLeaseCheckpointRequest({ checkpoints: [{ id, remainingTtl: 0 }] });
+      await new Promise<ApplyResult>((settle, fail) => this.#propose(body, { settle, fail }));
+      this.#onApplied(id, serial);
+    }
+  }
+}

@@ -1,0 +1,46 @@
+import { hexId, type MemberId, type Unanswered, type Wait, whyUnanswered } from "@quorate/base";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
+import type { MemberContext } from "../../context.ts";
+import { knownDisk } from "../../identity/handshake/own-handshake.ts";
+import { label } from "../advice.ts";
+
+/** Whether a member answers at some URLs. etcd has no handshake. */
+export type Probe =
+  | { readonly answers: true; readonly handshake: Handshake | undefined }
+  | { readonly answers: false; readonly why: string; readonly isOther: boolean };
+
+const shownErrorMax = 120;
+
+function unanswered(result: Unanswered): Probe {
+  return { answers: false, why: whyUnanswered(result).slice(0, shownErrorMax), isOther: false };
+}
+
+/** Asks the process at `urls` over a new connection whether it is the member `id` of this cluster, with its known disk. */
+export async function probe(
+  context: MemberContext,
+  id: MemberId,
+  urls: readonly string[],
+  wait?: Wait,
+): Promise<Probe> {
+  const { clusterId, identity, machines } = context;
+  const other = (why: string): Probe => ({ answers: false, why, isOther: true });
+  const greeting = await identity.greet(urls, wait);
+  switch (greeting.kind) {
+    case "closed":
+    case "unknown":
+      return unanswered(greeting);
+    case "foreign": {
+      const result = await machines.runsAs(urls, { clusterId, memberId: id }, wait);
+      if (result.kind !== "answer") return unanswered(result);
+      return result.value ? { answers: true, handshake: undefined } : other("another server answers there");
+    }
+    case "handshake": {
+      const { handshake } = greeting;
+      if (handshake.clusterId !== clusterId) return other(`the cluster ${hexId(handshake.clusterId)} answers there`);
+      if (handshake.id !== id) return other(`member ${label(handshake)} answers there`);
+      const disk = knownDisk(context, id) ?? handshake.disk;
+      const isKnown = disk.name === handshake.disk.name || disk.generation < handshake.disk.generation;
+      return isKnown ? { answers: true, handshake } : other("it answers there with another disk");
+    }
+  }
+}

@@ -1,7 +1,0 @@
-// An entry of its own, so that a member with etcd's flags does not load it.
-export { withWholePeers } from "./seed-peers.ts";
-export { type OpenedBackup, openInitBackup } from "./init-backup.ts";
-export { startHooks } from "./quorate-start.ts";
-export { openToolPorts, type PeerAccess } from "./tool-ports.ts";
-export { evictedHosts } from "./evicted-hosts.ts";
-export { settingsInFile } from "./file-settings.ts";
