@@ -94,10 +94,10 @@ const confined = [
     comment: "only datadir/src/files/removing.ts removes and renames the files of a member",
   },
   {
-    text: /\bdirectory\.(identity|members|versions|runsAs)\(/,
+    text: /\bpeerRpc\.(identity|members|versions|runsAs)\(/,
     among: /^packages\/(?!sim\/)/,
-    within: /\/member\/src\/peer-rpc\/machines\.ts$/,
-    comment: "ask other machines through Machines, whose deadlines grow",
+    within: /\/member\/src\/peer-rpc\/client\.ts$/,
+    comment: "call other machines through PeerRpcClient, whose timeouts grow",
   },
 ];
 
@@ -132,16 +132,8 @@ const violations = [
     'import type { B } from "./type-circle-b.ts";\nexport type A = B | 1;',
     "no-circle",
   ],
-  [
-    "packages/member/src/peer-rpc/up.ts",
-    'export { loop } from "../loop/loop.ts";',
-    "room-peer-rpc-imports-down",
-  ],
-  [
-    "packages/member/src/identity/identity.ts",
-    'export { loop } from "../loop/loop.ts";',
-    "room-identity-imports-down",
-  ],
+  ["packages/member/src/peer-rpc/up.ts", 'export { loop } from "../loop/loop.ts";', "room-peer-rpc-imports-down"],
+  ["packages/member/src/identity/identity.ts", 'export { loop } from "../loop/loop.ts";', "room-identity-imports-down"],
   ["packages/server/src/network/up.ts", 'export { out } from "../index.ts";', "room-network-imports-down"],
   ["packages/server/src/loose.ts", 'export { low } from "@quorate/base";', "known-room"],
   [

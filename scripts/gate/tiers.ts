@@ -52,7 +52,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "packages/member/src/membership/2-decision/updates.test.ts",
     "packages/member/src/controllers/operations/operations.test.ts",
     "packages/member/src/controllers/policy/policy.test.ts",
-    "packages/member/src/controllers/policy/vote-wait.test.ts",
+    "packages/member/src/controllers/policy/vote-transfer.test.ts",
     "packages/member/src/snapshots/snapshot-install.test.ts",
     "packages/mvcc/src/key-tree.test.ts",
     "packages/peer/src/interop.test.ts",

@@ -6,7 +6,9 @@ import { repositoryRoot } from "../support/index.ts";
 
 /** Returns the production code of the packages that refuse requests. */
 function serverSource(): string {
-  const folders = ["state", "datadir", "member", "machine", "server", "daemon", "proxy"].map((name) => join(repositoryRoot, "packages", name, "src"));
+  const folders = ["state", "datadir", "member", "machine", "server", "daemon", "proxy"].map((name) =>
+    join(repositoryRoot, "packages", name, "src"),
+  );
   return folders
     .flatMap((folder) =>
       readdirSync(folder, { recursive: true, encoding: "utf8" })

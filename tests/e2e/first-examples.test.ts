@@ -14,22 +14,22 @@ const fenced = (page: string, kind: string): string =>
   new RegExp(`^\`\`\`${kind}\n(.*?)^\`\`\`$`, "ms").exec(read(page))[1];
 
 describe.runIf(canPlayMachines)("the first examples of the manual", { timeout: 120_000 }, () => {
-  let machines: Machines;
+  let rpc: Machines;
 
   beforeAll(async () => {
-    machines = await Machines.found(scope);
-    await machines.healthy();
-    await machines.run(blocksOf("security.md", "Credentials for clients")[0]);
+    rpc = await Machines.found(scope);
+    await rpc.healthy();
+    await rpc.run(blocksOf("security.md", "Credentials for clients")[0]);
   }, 180_000);
 
   test("the watch of the guide prints the put of another terminal", async () => {
-    const [endpoints, credentials] = (await machines.run("echo $ETCDCTL_ENDPOINTS; realpath alice")).split("\n");
+    const [endpoints, credentials] = (await rpc.run("echo $ETCDCTL_ENDPOINTS; realpath alice")).split("\n");
     const [, ...args] = exampleOf("Watch for changes").trim().split(" ");
     const env = { ETCDCTL_ENDPOINTS: endpoints, ETCDCTL_CREDENTIALS: credentials };
     const watch = scope.spawn({ name: "watch", command: ownBinary("quoratectl"), args, env });
     const [, put] = /`(quoratectl put .*?)`/.exec(read("coordination.md"));
     // The watch does not say when it has begun, so the put is repeated.
-    const printed = () => machines.run(put).then(() => watch.output);
+    const printed = () => rpc.run(put).then(() => watch.output);
     await expect.poll(printed, { timeout: 60_000 }).toContain(fenced("coordination.md", "text"));
     await watch.stop();
   });
@@ -37,30 +37,30 @@ describe.runIf(canPlayMachines)("the first examples of the manual", { timeout: 1
   test("a program of the client for Node needs only the variables of the shell, and a flag wins over them", async () => {
     const program = `import { connect } from "${repositoryRoot}/packages/client/dist/index.mjs";
       const etcd = connect(); await etcd.keyspace("").put("node", "works"); await etcd.close();`;
-    await machines.run(`node --input-type=module -e '${program}'`);
+    await rpc.run(`node --input-type=module -e '${program}'`);
     const get = "quoratectl --endpoints 10.0.0.2:2379 get node --print-value-only";
-    expect(await machines.run(`ETCDCTL_ENDPOINTS=127.0.0.1:1 ${get}`)).toBe("works\n");
+    expect(await rpc.run(`ETCDCTL_ENDPOINTS=127.0.0.1:1 ${get}`)).toBe("works\n");
   });
 
   test("the lease of the guide is renewed, and holds its key", async () => {
-    const printed = await machines.run(`${exampleOf("Let a key expire")}quoratectl lease timetolive --keys $lease`);
+    const printed = await rpc.run(`${exampleOf("Let a key expire")}quoratectl lease timetolive --keys $lease`);
     expect(printed).toMatch(/^OK\nlease \w+ keepalived with TTL\(60\)\n.*attached keys\(\[workers\/a\]\)\n$/);
   });
 
   test("the transaction of the guide creates its key once, and then reads it", async () => {
-    expect(await machines.run(exampleOf("Write under a condition"))).toBe("SUCCESS\n\nOK\n");
-    expect(await machines.run(exampleOf("Write under a condition"))).toBe("FAILURE\n\njobs/owner\na\n");
+    expect(await rpc.run(exampleOf("Write under a condition"))).toBe("SUCCESS\n\nOK\n");
+    expect(await rpc.run(exampleOf("Write under a condition"))).toBe("FAILURE\n\njobs/owner\na\n");
   });
 
   test("the lock of the guide runs its program, and is released afterwards", async () => {
-    expect(await machines.run(exampleOf("Run a program under a lock"))).toBe("only one at a time\n");
-    expect(await machines.run("quoratectl get --prefix locks/")).toBe("");
+    expect(await rpc.run(exampleOf("Run a program under a lock"))).toBe("only one at a time\n");
+    expect(await rpc.run("quoratectl get --prefix locks/")).toBe("");
   });
 
   test("the disk check of the guide makes 1,000 writes, and leaves no file", async () => {
     const [check] = blocksOf("hardware.md", "Check the disk");
-    expect(await machines.run(`exec 2>&1; export LC_ALL=C; ${check}`)).toContain("1000+0 records out");
-    expect(readdirSync(machines.translate("/var/lib/quorate"))).toEqual(["data"]);
+    expect(await rpc.run(`exec 2>&1; export LC_ALL=C; ${check}`)).toContain("1000+0 records out");
+    expect(readdirSync(rpc.translate("/var/lib/quorate"))).toEqual(["data"]);
   });
 
   test.skipIf(go === undefined)(
@@ -68,14 +68,14 @@ describe.runIf(canPlayMachines)("the first examples of the manual", { timeout: 1
     { timeout: 900_000 },
     async () => {
       const program = join(scope.dir("go"), "main");
-      writeFileSync(`${program}.go`, machines.translate(fenced("other-clients.md", "go")));
+      writeFileSync(`${program}.go`, rpc.translate(fenced("other-clients.md", "go")));
       // With the module and the flags of `npm run peers`, Go takes etcd's client from its cache.
       const args = ["build", "-trimpath", "-gcflags=all=-dwarf=false", "-o", program, `${program}.go`];
       const cwd = join(repositoryRoot, "tests/interop/peers/lock-client");
       const env = { ...process.env, CGO_ENABLED: "0", GOFLAGS: "-mod=readonly", GOWORK: "off" };
       const { code, stderr } = await runProgram(go, args, { cwd, env, timeoutMs: 800_000 });
       expect(code, stderr).toBe(0);
-      expect(await machines.run(program)).toBe("hello\n");
+      expect(await rpc.run(program)).toBe("hello\n");
     },
   );
 });

@@ -10,31 +10,31 @@ test.runIf(canPlayMachines)(
   { timeout: 400_000 },
   async () => {
     const [limit, standby, planned, disaster, restart, back] = blocksOf("standby.md");
-    const machines = await Machines.found(scopeOfTest(), 1000);
-    await machines.run(`${limit}quoratectl put a first`);
-    for (const name of distant) await machines.add(name, standby);
-    await machines.healthy(main, distant);
-    expect(await machines.run("quoratectl member status")).toMatch(/^m4 +\w+ +standby .* \(\d+\.\d s\)/m);
+    const rpc = await Machines.found(scopeOfTest(), 1000);
+    await rpc.run(`${limit}quoratectl put a first`);
+    for (const name of distant) await rpc.add(name, standby);
+    await rpc.healthy(main, distant);
+    expect(await rpc.run("quoratectl member status")).toMatch(/^m4 +\w+ +standby .* \(\d+\.\d s\)/m);
 
-    expect(await machines.run(blocksOf("standby.md", "A drill")[0])).toMatch(/distant .* continues.*serves again/s);
+    expect(await rpc.run(blocksOf("standby.md", "A drill")[0])).toMatch(/distant .* continues.*serves again/s);
 
-    await machines.run(planned);
-    await machines.healthy(distant, main);
-    await machines.run(`quoratectl --command-timeout=20s put a switched\n${back}`);
-    await machines.healthy(main, distant);
-    await machines.expectValue("a", "switched", ["m6"]);
+    await rpc.run(planned);
+    await rpc.healthy(distant, main);
+    await rpc.run(`quoratectl --command-timeout=20s put a switched\n${back}`);
+    await rpc.healthy(main, distant);
+    await rpc.expectValue("a", "switched", ["m6"]);
 
-    await Promise.all(main.map((name) => machines.process(name).kill()));
-    await machines.run(disaster.replace("quorate recover", "echo yes | $&"));
-    await machines.healthy(distant);
-    await machines.expectValue("a", "switched", ["m4"]);
-    await machines.run("quoratectl --command-timeout=20s put a recovered");
+    await Promise.all(main.map((name) => rpc.process(name).kill()));
+    await rpc.run(disaster.replace("quorate recover", "echo yes | $&"));
+    await rpc.healthy(distant);
+    await rpc.expectValue("a", "switched", ["m4"]);
+    await rpc.run("quoratectl --command-timeout=20s put a recovered");
 
-    await machines.run("rm -r /var/lib/quorate/data", "m3");
-    await machines.onEach(restart);
-    await machines.healthy(distant, main);
-    await machines.run(back);
-    await machines.healthy(main, distant);
-    await machines.expectValue("a", "recovered", ["m1", "m3"]);
+    await rpc.run("rm -r /var/lib/quorate/data", "m3");
+    await rpc.onEach(restart);
+    await rpc.healthy(distant, main);
+    await rpc.run(back);
+    await rpc.healthy(main, distant);
+    await rpc.expectValue("a", "recovered", ["m1", "m3"]);
   },
 );

@@ -85,19 +85,19 @@ async function upgrade() {
   const scope = scopeOfTest();
   const old = await buildRelease(scope, previousRelease);
   const [oldCtl, oldUtl] = ["quoratectl.mjs", "quorateutl.mjs"].map((name) => join(dirname(old), name));
-  const machines = await Machines.found(scope, 1000, old);
-  machines.programs.set("m4", old);
-  await machines.add("m4");
-  await machines.healthy(names, ["m4"]);
+  const rpc = await Machines.found(scope, 1000, old);
+  rpc.programs.set("m4", old);
+  await rpc.add("m4");
+  await rpc.healthy(names, ["m4"]);
   const folder = scope.dir("upgrade");
-  await machines.run(`
+  await rpc.run(`
     for user in root app; do
       ${oldUtl} cluster-key issue cluster.pem --user $user --out ${folder}/$user
       ${oldCtl} user add $user --no-password; ${oldCtl} role add $user; ${oldCtl} user grant-role $user $user
     done
     ${oldCtl} role grant-permission app --prefix readwrite app/; ${oldCtl} auth enable`);
-  await machines.run(`export ETCDCTL_CREDENTIALS=${folder}/root\n`);
-  const endpoints = all.map((name) => machines.translate(`10.0.0.${name.slice(1)}:2379`));
+  await rpc.run(`export ETCDCTL_CREDENTIALS=${folder}/root\n`);
+  const endpoints = all.map((name) => rpc.translate(`10.0.0.${name.slice(1)}:2379`));
   const firstThree = endpoints.slice(0, 3);
 
   function connectAs(user, options = { endpoints: firstThree }) {
@@ -117,7 +117,7 @@ async function upgrade() {
     }
   }
 
-  const target = machines.translate("/var/backups/quorate");
+  const target = rpc.translate("/var/backups/quorate");
   const backup = new Operator(scope, firstThree, target);
   const access = [`--endpoints=${firstThree.join()}`, `--credentials=${folder}/root`];
   const identity = await generateIdentity();
@@ -125,7 +125,7 @@ async function upgrade() {
   const args = ["backup", "run", target, ...access, `--encrypt-to=${await identityToRecipient(identity)}`];
   /** With an aged store, this can take longer than `machines.run` waits. */
   async function readBackup(program, line) {
-    const words = [...machines.translate(line).split(" "), `--identity=${folder}/backup.key`];
+    const words = [...rpc.translate(line).split(" "), `--identity=${folder}/backup.key`];
     const { code, stdout, stderr } = await runProgram(ownBinary(program), words, { timeoutMs: 600_000 });
     expect(code, stdout + stderr).toBe(0);
     return stdout;
@@ -136,7 +136,7 @@ async function upgrade() {
       () => readBackup("quoratectl", `backup verify ${target} ${access.join(" ")}`),
       patient,
     );
-  const listMembers = () => machines.run("quoratectl member list | cut -d, -f1-5");
+  const listMembers = () => rpc.run("quoratectl member list | cut -d, -f1-5");
 
   const { client } = connectAs("root");
   await age(client, longLife);
@@ -149,13 +149,13 @@ async function upgrade() {
   const before = await stateOf(client);
   const members = await listMembers();
 
-  await machines.run(`ETCDCTL_ENDPOINTS=10.0.0.1:2379 ${oldCtl} snapshot save before-upgrade.db`);
-  await upgradeMembers(machines, client, moreWrites);
+  await rpc.run(`ETCDCTL_ENDPOINTS=10.0.0.1:2379 ${oldCtl} snapshot save before-upgrade.db`);
+  await upgradeMembers(rpc, client, moreWrites);
   const upgraded = await stateOf(client);
   await backup.shipped(upgraded.revision);
   await verify();
   await oldAgent.stop();
-  await machines.run(`cp -r ${target} ${folder}/old-backup`);
+  await rpc.run(`cp -r ${target} ${folder}/old-backup`);
   // Today's agent must also ship the writes from before its start.
   await age(client, shortLife);
   const agent = scope.spawn({ name: "agent", command: ownBinary("quoratectl"), args });
@@ -173,14 +173,14 @@ async function upgrade() {
   await agent.stop();
   expect(await backup.spans()).toMatchObject([[{ state: "restorable", first, last: after.revision }]]);
 
-  await machines.run("systemctl stop quorate", "m4");
+  await rpc.run("systemctl stop quorate", "m4");
   for (const [source, state] of [
     [`${target} --to-revision ${before.revision}`, before],
     [`${folder}/old-backup --to-revision ${upgraded.revision}`, upgraded],
     [target, after],
   ] as const) {
-    await machines.onEach("systemctl stop quorate\nrm -r /var/lib/quorate/*");
-    await machines.onEach("systemctl start quorate");
+    await rpc.onEach("systemctl stop quorate\nrm -r /var/lib/quorate/*");
+    await rpc.onEach("systemctl start quorate");
     const peers = "--peers 10.0.0.1,10.0.0.2,10.0.0.3 --cluster-key /etc/quorate/cluster.pem";
     await readBackup("quorate", `init --from ${source} ${peers} --timeout 1m`);
     await expectState(state, firstThree);

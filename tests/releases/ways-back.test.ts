@@ -19,8 +19,8 @@ test.skipIf(!canPlayMachines || !hasRelease(previousRelease) || [etcd35, etcd36,
     const [credentials, leave, comeBack] = blocksOf("reference/downgrade.md", "Switch to etcd's flags");
     const [version, health, downgrade] = blocksOf("reference/downgrade.md", "Back to etcd");
     const last = await buildRelease(scope, previousRelease);
-    const machines = await Machines.found(scope, 1000);
-    const run = (block: string): Promise<string> => machines.run(block.replaceAll(/\betcdctl /g, `'${etcdctl}' `));
+    const rpc = await Machines.found(scope, 1000);
+    const run = (block: string): Promise<string> => rpc.run(block.replaceAll(/\betcdctl /g, `'${etcdctl}' `));
     const until = (block: string, wanted = /^/): Promise<boolean> =>
       waitFor(block, async () => wanted.test(await run(block)), patient);
     await run(`
@@ -34,9 +34,9 @@ test.skipIf(!canPlayMachines || !hasRelease(previousRelease) || [etcd35, etcd36,
     let writes = 0;
     /** Replaces the program of one member, which must then take a write, have all earlier ones, and check rights. */
     async function replace(name: string, program?: string): Promise<void> {
-      if (program === undefined) machines.programs.delete(name);
-      else machines.programs.set(name, program);
-      await machines.run(program === undefined ? comeBack : "systemctl restart quorate", name);
+      if (program === undefined) rpc.programs.delete(name);
+      else rpc.programs.set(name, program);
+      await rpc.run(program === undefined ? comeBack : "systemctl restart quorate", name);
       await until(health);
       const app = forMember(asApp, name);
       writes += 1;
@@ -46,14 +46,14 @@ test.skipIf(!canPlayMachines || !hasRelease(previousRelease) || [etcd35, etcd36,
     }
 
     for (const name of names) await replace(name, last);
-    await machines.healthy();
+    await rpc.healthy();
     for (const name of names) await replace(name, ownBinary("quorate"));
 
-    await machines.onEach(leave);
+    await rpc.onEach(leave);
     expect(await run(version)).toContain('"etcdcluster":"3.6.0"');
     await replace("m1", etcd36);
     await replace("m1");
-    await machines.run(leave);
+    await rpc.run(leave);
     await run(downgrade);
     await until(downgrade.trim().split("\n").at(-1) ?? "", /("3\.5\.0".*){3}/s);
     for (const name of names) await replace(name, etcd35);

@@ -32,7 +32,7 @@ export * from "./slowness.ts";
 export type { UpperSnake } from "./reasons.ts";
 export * from "./outcomes.ts";
 export * from "./refusal-details.ts";
-export * from "./remedy/holder.ts";
+export * from "./remedy/data-copy.ts";
 export * from "./remedy/auth-commands.ts";
 export * from "./remedy/machine.ts";
 export * from "./remedy/member-advice.ts";

@@ -132,7 +132,7 @@ export interface CountedConnection {
 }
 
 /** Limits the memory for responses. */
-export interface Answers {
+export interface ResponseLimiter {
   /** Tells whether a read must reserve memory before it sends a response of `bytes`. */
   needsReservation(bytes: number): boolean;
   /** Whether the responses have reached their limit. */

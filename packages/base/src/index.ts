@@ -1,18 +1,18 @@
 export {
   answered,
-  type Asked,
-  Asker,
-  brokenOff,
+  type RpcResult,
+  AdaptiveTimeouts,
+  noResponse,
   type Deadlines,
   deadlinesFor,
   shareOfCallMs,
   sleepOn,
   timedOut,
-  type Unanswered,
-  type Unknown,
-  type Wait,
-  whyUnanswered,
-} from "./asking.ts";
+  type RpcFailure,
+  type NoResponse,
+  type RpcTimeout,
+  rpcFailureText,
+} from "./adaptive-timeouts.ts";
 export * from "./bytes.ts";
 export * from "./call-failures.ts";
 export * from "./calls.ts";
@@ -45,7 +45,7 @@ export * from "./parent-directory.ts";
 export * from "./ports.ts";
 export * from "./random.ts";
 export * from "./rate-limit.ts";
-export * from "./repeat-filter.ts";
+export * from "./log-throttle.ts";
 export * from "./backoff.ts";
 export * from "./scheduler.ts";
 export * from "./coalescing.ts";

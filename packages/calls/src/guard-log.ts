@@ -1,4 +1,4 @@
-import { type CallPeer, type Clock, type Logger, type MemoryPool, RepeatFilter } from "@quorate/base";
+import { type CallPeer, type Clock, type Logger, type MemoryPool, LogThrottle } from "@quorate/base";
 import { clientFields, remoteOf } from "./client-names.ts";
 
 /** A client can be refused thousands of times a second. */
@@ -7,13 +7,13 @@ const repeatMs = 10_000;
 /** Names the client and the limit in the log whenever a guard acts, at a bounded rate. */
 export class GuardLog {
   readonly #logger: Logger;
-  readonly #fullBudgets: RepeatFilter;
-  readonly #repeats: RepeatFilter;
+  readonly #fullBudgets: LogThrottle;
+  readonly #logThrottle: LogThrottle;
 
   constructor({ logger, clock }: { readonly logger: Logger; readonly clock: Clock }) {
     this.#logger = logger;
-    this.#fullBudgets = new RepeatFilter(() => clock.nowMs(), repeatMs);
-    this.#repeats = new RepeatFilter(() => clock.nowMs());
+    this.#fullBudgets = new LogThrottle(() => clock.nowMs(), repeatMs);
+    this.#logThrottle = new LogThrottle(() => clock.nowMs());
   }
 
   /** Names the largest holder whenever a budget of the pool refuses a client, or lets it wait. */
@@ -43,13 +43,13 @@ export class GuardLog {
   };
 
   readonly onDisconnected = (peer: CallPeer, reason: string): void => {
-    if (!this.#repeats.passes(`${peer.address} ${reason}`)) return;
+    if (!this.#logThrottle.passes(`${peer.address} ${reason}`)) return;
     this.#logger.log("warn", "closed a client connection", { ...clientFields(peer, peer.lastUser), reason });
   };
 
   /** @param reason which limit the connections have reached. */
   onRefused(peer: CallPeer, connectionsMax: number, reason: string): void {
-    if (!this.#repeats.passes("")) return;
+    if (!this.#logThrottle.passes("")) return;
     const fields = { ...clientFields(peer), "max-connections": connectionsMax, reason };
     this.#logger.log("warn", "refused a client connection", fields);
   }

@@ -24,7 +24,7 @@ import {
 } from "@quorate/api";
 import {
   answered,
-  type Asked,
+  type RpcResult,
   type ClusterId,
   emptyBytes,
   type MemberId,
@@ -146,7 +146,7 @@ async function quorateStatusAt(
 }
 
 /** A linearizable read proves a quorum, even if this machine reaches only one member. */
-async function tryRead(calls: StatusCalls, from: Endpoint): Promise<Asked<boolean>> {
+async function tryRead(calls: StatusCalls, from: Endpoint): Promise<RpcResult<boolean>> {
   const request = encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
   const timeoutMs = calls.probeMs;
   const outcome = await calls.send(from, KVMethods.range, request, { timeoutMs });

@@ -35,7 +35,7 @@ export interface CallFacts {
   readonly waitsForOthers: boolean;
 }
 
-export interface RetryVerdict {
+export interface RetryDecision {
   /** The call is sent again, fails with this error, or fails with its deadline. */
   readonly next: "repeat" | "fail" | "time-out";
   /** The next attempt, and all later calls, start at another member. */
@@ -43,7 +43,7 @@ export interface RetryVerdict {
 }
 
 /** Decides what follows a failed attempt. */
-export function decideRetry(failure: Failure, { repeat, waitsForLeader, waitsForOthers }: CallFacts): RetryVerdict {
+export function decideRetry(failure: Failure, { repeat, waitsForLeader, waitsForOthers }: CallFacts): RetryDecision {
   const isLate = failure.status === Status.deadlineExceeded;
   const isRepeatable = mayRepeat(failure, repeat) || (waitsForLeader && foundNoLeader(failure));
   const isSuspect = (isLate && !waitsForOthers) || isRepeatable || failure.status === Status.unavailable;

@@ -9,7 +9,7 @@ import {
   SeededRandom,
   silentLogger,
 } from "@quorate/base";
-import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink, RemoteCluster } from "@quorate/member";
+import type { PeerRpcPort, MemberOptions, MemberPorts, PeerLink, RemoteCluster } from "@quorate/member";
 import { clusterIdFor, memberIdFor } from "@quorate/datadir";
 import type { Message } from "@quorate/raft";
 
@@ -95,7 +95,7 @@ const remote: RemoteCluster = {
   })),
 };
 
-function directoryOf(setting: RunSetting): ClusterDirectory {
+function directoryOf(setting: RunSetting): PeerRpcPort {
   return {
     members: () => Promise.resolve(setting.joins === true ? answered(remote) : { kind: "closed" }),
     versions: () =>
@@ -116,7 +116,7 @@ export function portsOf(setting: RunSetting, clock: Clock, disk: Disk): MemberPo
     disk,
     random: new SeededRandom(1),
     logger: silentLogger,
-    directory: directoryOf(setting),
+    peerRpc: directoryOf(setting),
   };
 }
 

@@ -12,7 +12,7 @@ export {
   type Floor,
   type Incarnation,
   isKnownAsLost,
-  type Loss,
+  type DiskLossRecord,
   publishedDisk,
   successorOf,
   supersedes,

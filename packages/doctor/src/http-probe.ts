@@ -3,7 +3,7 @@ import type { X509Certificate } from "node:crypto";
 import { get, type RequestOptions } from "node:http";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { errorText, timedOut, type Unknown, withoutOpensslPrefix } from "@quorate/base";
+import { errorText, timedOut, type NoResponse, withoutOpensslPrefix } from "@quorate/base";
 import { type Endpoint, type TlsOptions, toNodeTls } from "@quorate/client";
 import { hostLookups, readSystemCas } from "@quorate/platform";
 
@@ -17,7 +17,7 @@ export interface HttpProbeResult {
   readonly certificate: X509Certificate | undefined;
   readonly error: string;
   /** Set if the deadline has passed. */
-  readonly late?: Unknown | undefined;
+  readonly late?: NoResponse | undefined;
   /** By the `Date` header, the clock of the server is at least so far ahead of this machine, or behind if negative. */
   readonly clockAheadMs?: number | undefined;
 }

@@ -27,7 +27,7 @@ import {
 } from "@quorate/api";
 import {
   answered,
-  Asker,
+  AdaptiveTimeouts,
   callFailureOf,
   type Deadlines,
   emptyBytes,
@@ -37,7 +37,7 @@ import {
   parseHexId,
   timedOut,
   toMemberId,
-  type Unknown,
+  type NoResponse,
   utf8Encode,
 } from "@quorate/base";
 import {
@@ -60,7 +60,7 @@ export interface EndpointView {
   /** Why it has told no status. Empty if it has. */
   readonly error: string;
   /** Set if its status or its metrics have not arrived within the deadline. */
-  readonly late?: Unknown | undefined;
+  readonly late?: NoResponse | undefined;
   /** The missing answers, if they leave it unknown whether this member reaches a quorum. */
   readonly quorumDoubt?: string | undefined;
   /** The member runs, but tells its status only to a user with more rights. */
@@ -121,7 +121,7 @@ export class EndpointProber {
   /** If it is set, it names the cluster, and logs in. */
   followed: FollowedCluster | undefined;
   readonly #caller: Caller;
-  readonly #asker: Asker;
+  readonly #timeouts: AdaptiveTimeouts;
   #login: Promise<void> | undefined;
   #isStale = false;
 
@@ -129,7 +129,7 @@ export class EndpointProber {
     this.tls = options.tls;
     this.given = [...new Set(options.endpoints)].map((text) => parseEndpoint(text, options.tls !== undefined));
     this.#caller = new Caller({ ...options, followMembers: false, timeoutMs: deadlines.lastMs });
-    this.#asker = new Asker(this.#caller, deadlines);
+    this.#timeouts = new AdaptiveTimeouts(this.#caller, deadlines);
   }
 
   /** Returns the result also if it is late, because its other parts are evidence too. */
@@ -140,7 +140,7 @@ export class EndpointProber {
         resolve(result);
         return result.late ?? answered(result);
       };
-      this.#asker.ask(question, attempt).catch(reject);
+      this.#timeouts.call(question, attempt).catch(reject);
     });
   }
 
@@ -287,7 +287,7 @@ export class EndpointProber {
 
   /** Tells which CAs a peer port with TLS trusts. Ask only a port that has answered. */
   trust(endpoint: Endpoint): Promise<PortTrust | undefined> {
-    return readTrust(endpoint, this.#asker.deadlines.lastMs);
+    return readTrust(endpoint, this.#timeouts.deadlines.lastMs);
   }
 
   /** The member reads its whole database for this. */

@@ -3,7 +3,7 @@ export { GrowingBuffer } from "./growing-buffer.ts";
 export * from "./h2/flood-guard.ts";
 export * from "./metadata.ts";
 export { smallMessageBytes } from "./client/stream.ts";
-export { AnswerMemory } from "./server/answer-memory.ts";
+export { GrpcResponseLimiter } from "./server/response-limiter.ts";
 export * from "./server/calls.ts";
 export type { HttpExchange, HttpHandler } from "./server/http-exchange.ts";
 export type { GrpcServerObserver, GrpcServerOptions, Http1Handler, KeepaliveOptions } from "./server/options.ts";

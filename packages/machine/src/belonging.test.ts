@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { withoutNeighbours } from "./belonging.ts";
 
-test.each(["member", "foreign"])(
+test.each(["member", "etcd"])(
   "a machine keeps the cluster of its seed peer, and drops a neighbour of the kind %s",
   (kind) => {
     const at = (url: string, clusterId: bigint) => ({

@@ -1,7 +1,7 @@
 /**
- * Distinguishes the cluster of a machine from *neighbours*: other clusters that its survey happens to reach.
+ * Distinguishes the cluster of a machine from *neighbours*: other clusters that its peer discovery happens to reach.
  *
- * A survey also follows callers and stored URLs, and addresses pass from machine to machine. Suppose that the empty
+ * Peer discovery also follows callers and stored URLs, and addresses pass from machine to machine. Suppose that the empty
  * machine m3 waits with m1, m2 and m3 in `--peers`. Its address once belonged to a member of another cluster, whose
  * leader still calls there. If m3 joined any cluster that calls, it would change the membership of that neighbour, and
  * serve the wrong data.
@@ -16,7 +16,7 @@
  * The price is that a machine with outdated `--peers` may wait next to its own cluster, until an operator corrects the
  * flag.
  */
-import { type At, clusterOf, ofKind, type Reservation } from "@quorate/member";
+import { type ReportFromUrl, clusterOf, ofKind, type Reservation } from "@quorate/member";
 import type { RemoteMember } from "@quorate/datadir";
 
 /**
@@ -31,15 +31,15 @@ export interface ClusterSearch {
   readonly peerUrls?: readonly string[];
 }
 
-export const isAtOneOf = ({ url, aliases = [] }: At, urls: readonly string[]): boolean =>
+export const isAtOneOf = ({ url, aliases = [] }: ReportFromUrl, urls: readonly string[]): boolean =>
   [url, ...aliases].some((one) => urls.includes(one));
 
-const clusterIdOf = (one: At): bigint | undefined =>
-  one.kind === "member" ? one.handshake.clusterId : one.kind === "foreign" ? one.clusterId : undefined;
+const clusterIdOf = (one: ReportFromUrl): bigint | undefined =>
+  one.kind === "member" ? one.handshake.clusterId : one.kind === "etcd" ? one.clusterId : undefined;
 
 function clustersOf(
   { peers, reservation, name, peerUrls = [] }: ClusterSearch,
-  reports: readonly At[],
+  reports: readonly ReportFromUrl[],
 ): (bigint | undefined)[] {
   const seedPeers = reports.filter((one) => isAtOneOf(one, peers));
   const silent = ofKind(seedPeers, "silent").flatMap(({ url }) => (peerUrls.includes(url) ? [] : url));
@@ -52,7 +52,7 @@ function clustersOf(
         machines.some((one) => one.peerUrls.includes(url) && ["", one.name].includes(member.name)),
     );
   // All seed peers may have been rebuilt under new names. A neighbour that has had their addresses has other seed peers too.
-  const hasSameSeedPeers = (one: At): boolean => {
+  const hasSameSeedPeers = (one: ReportFromUrl): boolean => {
     const theirs = (one.kind === "member" && one.handshake.branch.seedPeers) || [];
     const counts =
       "members" in one && one.members.some((member) => member.peerUrls.some((url) => theirs.includes(url)));
@@ -63,13 +63,16 @@ function clustersOf(
 }
 
 /** Returns the reports without the members of clusters to which none of `searches` belongs. */
-export function withoutNeighbours(searches: readonly ClusterSearch[], reports: readonly At[]): At[] {
+export function withoutNeighbours(
+  searches: readonly ClusterSearch[],
+  reports: readonly ReportFromUrl[],
+): ReportFromUrl[] {
   const own = new Set([undefined, ...searches.flatMap((search) => clustersOf(search, reports))]);
   return reports.filter((one) => own.has(clusterIdOf(one)));
 }
 
 /** Returns the seed peers of a command, and those of each waiting machine among them. */
-export function allSeedPeers(seedPeers: readonly string[], reports: readonly At[]): string[] {
+export function allSeedPeers(seedPeers: readonly string[], reports: readonly ReportFromUrl[]): string[] {
   const all = new Set(seedPeers);
   // The loop also visits the URLs that it adds.
   for (const url of all)
@@ -82,7 +85,7 @@ export function allSeedPeers(seedPeers: readonly string[], reports: readonly At[
  * Returns a member of a cluster that has probably evicted or removed the machines at these URLs. It has them in its
  * `--peers`, and was recovered or has no other seed peers.
  */
-export function formerCluster(urls: readonly string[], reports: readonly At[]): At | undefined {
+export function formerCluster(urls: readonly string[], reports: readonly ReportFromUrl[]): ReportFromUrl | undefined {
   const isMeant = (url: string): boolean => urls.includes(url);
   return ofKind(reports, "member").find(({ handshake }) => {
     const { recovery, seedPeers = [] } = handshake.branch;

@@ -1,8 +1,8 @@
-import { answered, brokenOff, newScheduler, SeededRandom, silentLogger, toMemberId } from "@quorate/base";
+import { answered, noResponse, newScheduler, SeededRandom, silentLogger, toMemberId } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { type BootstrapPlan, type RemoteMember, toJson } from "@quorate/datadir";
-import type { ClusterDirectory, MemberOptions, RemoteCluster } from "@quorate/member";
+import type { PeerRpcPort, MemberOptions, RemoteCluster } from "@quorate/member";
 import { findJoinPlan, planFirstStart } from "./first-start.ts";
 import { startPortsOf } from "./start-ports.ts";
 import { emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
@@ -25,12 +25,12 @@ async function join(
   clusterVersionAt = (_ms: number): string => "3.6.0",
 ): Promise<{ readonly plan: BootstrapPlan | Error; readonly tookMs: number }> {
   const clock = new VirtualClock();
-  const directory: ClusterDirectory = {
+  const peerRpc: PeerRpcPort = {
     members: async ([url = ""]) => {
       const answer = answers[new URL(url).hostname];
       if (answer === undefined) return { kind: "closed" };
       await new Promise<void>((resolve) => clock.startTimer(answer.afterMs, resolve));
-      return answer.says instanceof Error ? brokenOff(answer.says.message, true) : answered(answer.says);
+      return answer.says instanceof Error ? noResponse(answer.says.message, true) : answered(answer.says);
     },
     versions: () => Promise.resolve(answered({ server: "3.6.14", cluster: clusterVersionAt(clock.nowMs()) })),
     identity: () => Promise.resolve({ kind: "closed" }),
@@ -54,7 +54,7 @@ async function join(
     random: new SeededRandom(1),
     disk: new MemoryDisk(),
     logger: silentLogger,
-    directory,
+    peerRpc,
   };
   let plan: BootstrapPlan | Error | undefined;
   ports.disk.makeDirectory("/data/member");
@@ -155,7 +155,7 @@ test.each([
   "quorate start of m3 meets etcd with the members %s, which tells its version %s late: %s",
   async (names, version, expected) => {
     const clock = new VirtualClock();
-    const directory = {
+    const peerRpc = {
       identity: async () => answered({ status: 404, body: "" }),
       members: async () => answered(view(names.split(" "), ["m1"])),
       versions: async () => answered({ cluster: clock.nowMs() < 3000 ? "not_decided" : version }),
@@ -164,7 +164,7 @@ test.each([
     const peers = { seedPeers: async () => [urlOf("m1")] };
     const ports = startPortsOf(options, {
       clock,
-      directory,
+      peerRpc,
       peers,
       disk: new MemoryDisk(),
       logger: silentLogger,
@@ -189,8 +189,8 @@ test("a member with the state existing answers a waiting bootstrap, and joins af
     return sinceMs < 1000 ? "waiting" : sinceMs < 3000 ? "closed" : "running";
   };
   const at = (waiting, running) => async () => ({ waiting, running, closed: { kind: "closed" } })[stage()];
-  const unavailable = brokenOff("it answers with the status 503", true);
-  const directory = {
+  const unavailable = noResponse("it answers with the status 503", true);
+  const peerRpc = {
     identity: at(
       answered({ status: 200, body: toJson({ ...report, seedPeers: [] }) }),
       answered({ status: 404, body: "" }),
@@ -211,7 +211,7 @@ test("a member with the state existing answers a waiting bootstrap, and joins af
     listensSinceMs = clock.nowMs();
     return { close: async () => undefined };
   };
-  const ports = startPortsOf(options, { clock, directory, listen, disk: new MemoryDisk(), logger: silentLogger });
+  const ports = startPortsOf(options, { clock, peerRpc, listen, disk: new MemoryDisk(), logger: silentLogger });
   ports.disk.makeDirectory("/data/member");
   expect(await clock.finish(planFirstStart(options, ports))).toMatchObject({ kind: "join", memberId: 3n });
 });

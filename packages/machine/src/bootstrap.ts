@@ -8,8 +8,8 @@ import {
   sleepOn,
   type Timer,
   toClusterId,
-  type Wait,
-  whyUnanswered,
+  type RpcTimeout,
+  rpcFailureText,
 } from "@quorate/base";
 import { compareMinor, newestVersionText, parseVersion, understands } from "@quorate/state";
 import {
@@ -21,7 +21,7 @@ import {
   newCluster,
   type RemoteMember,
 } from "@quorate/datadir";
-import type { ClusterDirectory, MemberOptions, RemoteCluster } from "@quorate/member";
+import type { PeerRpcPort, MemberOptions, RemoteCluster } from "@quorate/member";
 import type { StartPorts } from "./start-ports.ts";
 
 const minVersion = { major: 3, minor: 0, patch: 0 };
@@ -58,10 +58,10 @@ type ClusterDescription = Pick<MemberOptions, "initialCluster" | "name" | "adver
  */
 export async function checkDescription(
   options: ClusterDescription,
-  directory: Pick<ClusterDirectory, "sameUrls">,
+  peerRpc: Pick<PeerRpcPort, "sameUrls">,
 ): Promise<void> {
   checkConfiguration(options);
-  await checkAdvertised(options, directory);
+  await checkAdvertised(options, peerRpc);
 }
 
 function checkConfiguration({ initialCluster, name }: ClusterDescription): void {
@@ -88,7 +88,7 @@ function checkConfiguration({ initialCluster, name }: ClusterDescription): void 
 /** Plans the cluster that the flags describe. @throws BootError if they contradict each other. */
 export async function planNew(options: MemberOptions, ports: StartPorts): Promise<BootstrapPlan> {
   const { initialCluster, initialClusterToken, name } = options;
-  await checkDescription(options, ports.directory);
+  await checkDescription(options, ports.peerRpc);
   const { clusterId, members } = newCluster(initialCluster, initialClusterToken);
   const self = members.find((member) => member.name === name);
   if (self === undefined)
@@ -97,13 +97,10 @@ export async function planNew(options: MemberOptions, ports: StartPorts): Promis
 }
 
 /** Checks that `--initial-cluster` and `--initial-advertise-peer-urls` contain the same URLs for this member. */
-async function checkAdvertised(
-  options: ClusterDescription,
-  directory: Pick<ClusterDirectory, "sameUrls">,
-): Promise<void> {
+async function checkAdvertised(options: ClusterDescription, peerRpc: Pick<PeerRpcPort, "sameUrls">): Promise<void> {
   const configured = [...(options.initialCluster.get(options.name) ?? [])].sort();
   const advertised = [...options.advertisePeerUrls].sort();
-  const result = await directory.sameUrls(advertised, configured);
+  const result = await peerRpc.sameUrls(advertised, configured);
   if (result.same) return;
   const missing = configured.filter((url) => !advertised.includes(url)).map((url) => `${options.name}=${url}`);
   if (missing.length > 0) {
@@ -128,7 +125,7 @@ export async function tellOfEmptyStart(
   ports: StartPorts,
 ): Promise<void> {
   const others = members.filter((member) => member.id !== id);
-  await Promise.all(others.map(({ peerUrls }) => ports.machines.ask(peerUrls, "emptyStart", { clusterId, id })));
+  await Promise.all(others.map(({ peerUrls }) => ports.rpc.call(peerUrls, "emptyStart", { clusterId, id })));
 }
 
 /** A member list that matches `--initial-cluster`. `self` is this member in the list. */
@@ -137,17 +134,17 @@ interface FoundCluster {
   readonly self: RemoteMember;
 }
 
-async function listAt(urls: readonly string[], { machines }: StartPorts, wait?: Wait): Promise<RemoteCluster> {
-  const result = await machines.members(urls, wait);
+async function listAt(urls: readonly string[], { rpc }: StartPorts, wait?: RpcTimeout): Promise<RemoteCluster> {
+  const result = await rpc.members(urls, wait);
   if (result.kind === "answer") return result.value;
   throw new Error(
-    `could not retrieve cluster information from the given URLs: ${urls.join()}: ${whyUnanswered(result)}`,
+    `could not retrieve cluster information from the given URLs: ${urls.join()}: ${rpcFailureText(result)}`,
   );
 }
 
 /** Requests the member list of one member. @throws BootError if it does not match `--initial-cluster`. */
 async function askMember(urls: readonly string[], options: MemberOptions, ports: StartPorts): Promise<FoundCluster> {
-  const remote = await listAt(urls, ports, { onceMs: ports.machines.deadlines.lastMs });
+  const remote = await listAt(urls, ports, { onceMs: ports.rpc.deadlines.lastMs });
   if (remote.members.length === 0) throw new Error("failed to get raft cluster member(s) from the given URLs");
   // A member that has run is found by name and URLs, because its `--initial-cluster` may be outdated by now.
   const former = remote.members.find(
@@ -177,7 +174,7 @@ async function findCluster(options: MemberOptions, ports: StartPorts): Promise<F
   } catch (error) {
     throw notFoundError(error instanceof AggregateError ? error.errors : [error]);
   }
-  await settledWithin(requests, ports.machines.deadlines.firstMs, ports.clock);
+  await settledWithin(requests, ports.rpc.deadlines.firstMs, ports.clock);
   return mostLikely(found);
 }
 
@@ -318,7 +315,7 @@ async function hasSameLearnersMax(
   self: MemberId,
 ): Promise<boolean> {
   const others = remote.members.filter(({ id }) => id !== self);
-  const results = await Promise.all(others.map(({ peerUrls }) => ports.machines.ask(peerUrls, "limits", {})));
+  const results = await Promise.all(others.map(({ peerUrls }) => ports.rpc.call(peerUrls, "limits", {})));
   return results.some((result) => result.kind === "answer" && result.value.learnersMax === options.learnersMax);
 }
 
@@ -340,7 +337,7 @@ async function matchMembers(options: MemberOptions, ports: StartPorts, remote: R
     const [match] =
       equal ??
       (await findFastest([...unmatched], async ([, urls]) => {
-        const result = await ports.directory.sameUrls(urls, member.peerUrls);
+        const result = await ports.peerRpc.sameUrls(urls, member.peerUrls);
         if (!result.same) reason = result.reason;
         return result.same;
       })) ??
@@ -365,7 +362,7 @@ export async function hasClusterVersion(
   others: readonly RemoteMember[],
 ): Promise<boolean> {
   let known = 0;
-  for (const result of await Promise.all(others.map(({ peerUrls }) => ports.machines.versions(peerUrls)))) {
+  for (const result of await Promise.all(others.map(({ peerUrls }) => ports.rpc.versions(peerUrls)))) {
     const text = result.kind === "answer" ? result.value.cluster : "";
     const cluster = parseVersion(text);
     if (cluster === undefined) continue;

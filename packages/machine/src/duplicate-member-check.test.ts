@@ -1,4 +1,4 @@
-import { answered, brokenOff, silentLogger, sleepOn, timedOut } from "@quorate/base";
+import { answered, noResponse, silentLogger, sleepOn, timedOut } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
 import { MemoryCluster } from "@quorate/member/testing";
@@ -6,7 +6,7 @@ import { asksAgain, checkNoDuplicateMember } from "./duplicate-member-check.ts";
 
 const paused = timedOut(1000, true);
 const off = timedOut(1000, false);
-const noRoute = brokenOff("no route", false);
+const noRoute = noResponse("no route", false);
 
 test.each([
   [paused, false, 9, true],
@@ -33,7 +33,7 @@ test.each([
   const closed = async () => ({ kind: "closed" });
   const runsAs = (_urls, _who, ms) =>
     sleepOn(clock, Math.min(ms, 3000)).then(() => (ms < 3000 ? paused : answered(true)));
-  const ports = { clock, logger: silentLogger, peers, directory: { members: closed, identity: closed, runsAs } };
+  const ports = { clock, logger: silentLogger, peers, peerRpc: { members: closed, identity: closed, runsAs } };
   const storage = {
     memberId: 1n,
     identity: { record: {}, save: async () => undefined },
@@ -53,10 +53,8 @@ test("a refused copy stays out while its original is down, until it starts with 
     cluster.kill("m1");
     const { options, storage } = await cluster.boot("m1");
     const closed = async () => ({ kind: "closed" });
-    const directory = { members: closed, runsAs: doesOriginalRun ? async () => answered(true) : closed };
-    await cluster.settle(
-      checkNoDuplicateMember({ ...options, trustCopy }, { clock: cluster.clock, directory }, storage),
-    );
+    const peerRpc = { members: closed, runsAs: doesOriginalRun ? async () => answered(true) : closed };
+    await cluster.settle(checkNoDuplicateMember({ ...options, trustCopy }, { clock: cluster.clock, peerRpc }, storage));
   }
   await expect(restart(true)).rejects.toThrow("already runs at");
   await expect(restart(true, true)).rejects.toThrow("already runs at");

@@ -4,7 +4,7 @@
  * until the original reboots.
  */
 import { clauseFor } from "@quorate/api";
-import { findFastest, hexId, type MemberId, sleepOn, type Unknown } from "@quorate/base";
+import { findFastest, hexId, type MemberId, sleepOn, type NoResponse } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { BootError, ownMachine, type Storage } from "@quorate/datadir";
 import type { MemberOptions, MemberPorts } from "@quorate/member";
@@ -15,7 +15,7 @@ const roundsMax = 3;
 
 export interface SilenceFacts {
   /** The result at a URL of this member that this machine does not have. */
-  readonly result: Unknown;
+  readonly result: NoResponse;
   /** Whether the leader has a live connection to this member. Undefined if no leader has answered. */
   readonly isHeardByLeader: boolean | undefined;
   readonly round: number;
@@ -67,21 +67,21 @@ async function refuseIfRunning(
   ports: MemberPorts,
   { memberId, clusterId, identity, logged }: Storage,
 ): Promise<void> {
-  const { clock, logger, machines, peers } = startPortsOf(options, ports);
+  const { clock, logger, rpc, peers } = startPortsOf(options, ports);
   const recorded = logged.members.find(({ id }) => id === memberId)?.peerUrls;
   const others = logged.members.filter(({ id }) => id !== memberId);
   // Not a member yet, or already removed. A single member has nobody to disturb, so a copy may run for a test.
   if (recorded === undefined || others.length === 0) return;
   const checkAt = async (url: string): Promise<void> => {
     for (let round = 1; ; round++) {
-      const result = await machines.runsAs([url], { clusterId, memberId });
+      const result = await rpc.runsAs([url], { clusterId, memberId });
       if (result.kind === "answer" && result.value) {
         await identity.save({ refusedFor: url });
         throw refusal(options, memberId, `already runs at ${url}`);
       }
       if (result.kind !== "unknown" || peers === undefined || options.advertisePeerUrls.includes(url)) return;
       const isHeardByLeader = await firstOf(others, async (urls) => {
-        const report = await machines.ask(urls, "report", {});
+        const report = await rpc.call(urls, "report", {});
         if (report.kind !== "answer" || report.value.kind !== "member") return undefined;
         const { handshake, connected } = report.value;
         return handshake.clusterId === clusterId && handshake.lead === handshake.id
@@ -95,11 +95,11 @@ async function refuseIfRunning(
         reason: result.why,
         advice,
       });
-      if (!result.isLate) await sleepOn(clock, machines.deadlines.firstMs);
+      if (!result.isLate) await sleepOn(clock, rpc.deadlines.firstMs);
     }
   };
   const told = firstOf(others, async (urls) => {
-    const list = await machines.members(urls);
+    const list = await rpc.members(urls);
     return list.kind === "answer" ? (list.value.members.find(({ id }) => id === memberId)?.peerUrls ?? []) : undefined;
   });
   await Promise.all(recorded.map(checkAt));

@@ -1,5 +1,5 @@
-/** The start of a member without a log: collects the facts for `decideStart`, and carries out its verdict. */
-import { hexId, invariant, type MemberId, RepeatFilter, toClusterId, whyUnanswered } from "@quorate/base";
+/** The start of a member without a log: collects the facts for `decideStart`, and carries out its decision. */
+import { hexId, invariant, type MemberId, LogThrottle, toClusterId, rpcFailureText } from "@quorate/base";
 import {
   branchOutcomeOf,
   clusterOf,
@@ -22,7 +22,7 @@ import {
   writeWitnessFile,
 } from "@quorate/datadir";
 import { checkDescription, planJoin, planNew, tellOfEmptyStart } from "./bootstrap.ts";
-import type { PeersFacts } from "./peers-verdict.ts";
+import type { PeersFacts } from "./peers-decision.ts";
 import type { StartPorts } from "./start-ports.ts";
 import { obstacleText } from "./start-text.ts";
 import {
@@ -34,7 +34,7 @@ import {
   type Obstacle,
   type StartFacts,
   type Urls,
-} from "./start-verdict.ts";
+} from "./start-decision.ts";
 import { DirectoryChanged, emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
 import { damageText, waitingText } from "./waiting-text.ts";
 
@@ -65,26 +65,26 @@ function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): Bo
   };
 }
 
-async function askSeedPeer(options: MemberOptions, { machines }: StartPorts, urls: Urls): Promise<SeedPeerAnswer> {
+async function askSeedPeer(options: MemberOptions, { rpc }: StartPorts, urls: Urls): Promise<SeedPeerAnswer> {
   const { name, advertisePeerUrls: peerUrls, initialClusterToken: token } = options;
-  const found = options.rejoin === true ? await machines.ask(urls, "find", { name, peerUrls }) : undefined;
+  const found = options.rejoin === true ? await rpc.call(urls, "find", { name, peerUrls }) : undefined;
   const finding = found?.kind === "answer" ? found.value : undefined;
   const mayHaveList =
     found === undefined ||
     finding !== undefined ||
-    found.kind === "foreign" ||
+    found.kind === "unimplemented" ||
     (found.kind === "unknown" && found.isOpen);
-  const list = mayHaveList ? await machines.members(urls) : undefined;
+  const list = mayHaveList ? await rpc.members(urls) : undefined;
   const cluster = list?.kind === "answer" ? list.value : undefined;
   const isClosed = list?.kind === "closed" || found?.kind === "closed";
   if (cluster === undefined && !isClosed && options.bootstrapsWithMajority !== true) {
-    const report = await machines.ask(urls, "report", {});
+    const report = await rpc.call(urls, "report", {});
     const isWaiting = report.kind === "answer" && report.value.kind === "waiting" && report.value.condition === "empty";
     const error = report.kind === "unknown" && !report.isLate ? report.why : undefined;
     return { urls, finding, cluster, isWaiting, error };
   }
   if (cluster?.members.some(hasRun) !== true) return { urls, finding, cluster };
-  const compared = await machines.ask(urls, "token", { token });
+  const compared = await rpc.call(urls, "token", { token });
   return { urls, finding, cluster, hasSameToken: compared.kind === "answer" && compared.value.isSame };
 }
 
@@ -111,10 +111,10 @@ async function collectFacts(options: MemberOptions, ports: StartPorts, asksAlway
   return { line, rejoin, peerUrls, awaited, initial, seedPeers, memory };
 }
 
-async function askLeader(joiner: JoinerInfo, { machines }: StartPorts, urls: Urls): Promise<JoinDecision> {
-  const result = await machines.ask(urls, "rejoin", joiner, { workMs: decideMs });
+async function askLeader(joiner: JoinerInfo, { rpc }: StartPorts, urls: Urls): Promise<JoinDecision> {
+  const result = await rpc.call(urls, "rejoin", joiner, { workMs: decideMs });
   if (result.kind === "answer") return result.value;
-  const why = result.kind === "foreign" ? "it does not know this request" : whyUnanswered(result);
+  const why = result.kind === "unimplemented" ? "it does not know this request" : rpcFailureText(result);
   return { kind: "wait", reason: `${urls.join(",")} has not decided (${why})` };
 }
 
@@ -241,9 +241,9 @@ export async function findJoinPlan(
   const { listens, pauseMs, message } = mannerOf(options, ports);
   // A mistake in the flags explains more than the answers of the others.
   if (listens === "later" && options.rejoin !== true && options.initialClusterState === "new")
-    await checkDescription(options, ports.directory);
+    await checkDescription(options, ports.peerRpc);
   if (listens === "at-once") await machine.listen();
-  const repeats = new RepeatFilter(() => clock.nowMs(), warnMs);
+  const logThrottle = new LogThrottle(() => clock.nowMs(), warnMs);
   for (; ; await machine.pause(pauseMs)) {
     const facts = await (peers === undefined ? collectFacts(options, ports) : machine.facts(peers));
     if (machine.directory.hasChanged()) throw new DirectoryChanged();
@@ -252,12 +252,12 @@ export async function findJoinPlan(
     if (result.kind === "join") await writeWitnessFile(options, disk, emptyWitnessFile);
     if (result.kind !== "wait") return result;
     const { reason, obstacle } = result;
-    if (reason !== machine.reason) repeats.clear();
+    if (reason !== machine.reason) logThrottle.clear();
     machine.reason = reason;
     machine.awaitsBootstrap = obstacle?.kind === "silent-members" || obstacle?.kind === "no-cluster-yet";
     if (listens === "later") await machine.listen();
     if (obstacle?.kind === "silent-members") ports.onMissingMembers?.(obstacle);
-    if (repeats.passes(reason)) logger.log("warn", message, { reason, directory: machine.directory.text });
+    if (logThrottle.passes(reason)) logger.log("warn", message, { reason, directory: machine.directory.text });
   }
 }
 

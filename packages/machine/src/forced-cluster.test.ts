@@ -79,7 +79,7 @@ async function stoppedMember(differences: Partial<typeof usual> = {}) {
     sync: async () => durable.push(...appended),
   };
   const isThird = (urls: readonly string[]): boolean => urls.includes("http://m3:2380");
-  const directory = {
+  const peerRpc = {
     async members(urls: readonly string[]) {
       if (!isThird(urls) || facts.clusterOfThird === undefined) return { kind: "closed" };
       return answered({ clusterId: facts.clusterOfThird, members: facts.membersOfThird ?? facts.members });
@@ -94,7 +94,7 @@ async function stoppedMember(differences: Partial<typeof usual> = {}) {
 
   const args = [
     { dataDir: "/data", ignoreOpenPorts },
-    startPortsOf({}, { disk, clock, logger, directory }),
+    startPortsOf({}, { disk, clock, logger, peerRpc }),
     { wal, memberId: id(1), clusterId: 9n, hardState, entries, snapshot },
     { appliedState: { index: 10 }, membership: membersAfter([]) },
     clock.wallMs() - facts.lastWriteAgeMs,
@@ -213,7 +213,7 @@ test.each<[string, Partial<typeof usual>]>([
   ["the machine of a member does not answer", { portOfThird: silent(false) }],
   [
     "--ignore-open-ports excuses another cluster",
-    { portOfThird: { kind: "foreign" }, clusterOfThird: 8n, ignoreOpenPorts: true },
+    { portOfThird: { kind: "unimplemented" }, clusterOfThird: 8n, ignoreOpenPorts: true },
   ],
   ["the member is fenced, but has entries of a later term", { isFenced: true, entries: [write(1, 10), write(2, 11)] }],
   [

@@ -84,19 +84,19 @@ async function checkOthersAreGone(
   configurations: readonly ConfState[],
   { clusterId, memberId, entries, snapshot }: OpenedLog,
   { ignoreOpenPorts }: MemberOptions,
-  { machines }: StartPorts,
+  { rpc }: StartPorts,
 ): Promise<void> {
   const lastIndex = (entries.at(-1) ?? snapshot?.metadata)?.index ?? 0;
   const isHarmless = ignoreOpenPorts === true || !couldGoOnWithout(memberId, configurations);
   await Promise.all(
     others.map(async ({ id, peerUrls }) => {
-      const [remote, port] = await Promise.all([machines.members(peerUrls), machines.ask(peerUrls, "report", {})]);
+      const [remote, port] = await Promise.all([rpc.members(peerUrls), rpc.call(peerUrls, "report", {})]);
       const report = port.kind === "answer" ? port.value : undefined;
       const where = peerUrls.join(",");
       if (remote.kind === "answer" && remote.value.clusterId === clusterId) {
         const { members } = remote.value;
         const ownUrls = members.find((member) => member.id === memberId)?.peerUrls ?? [];
-        const runs = await Promise.all(ownUrls.map((url) => machines.runsAs([url], { clusterId, memberId })));
+        const runs = await Promise.all(ownUrls.map((url) => rpc.runsAs([url], { clusterId, memberId })));
         const hasOriginal = runs.some((result) => result.kind === "answer" && result.value);
         const isAhead = report?.kind === "member" && report.handshake.commit > lastIndex;
         if (!couldGoOnWithout(memberId, configurations, { members, isAhead, hasOriginal })) return;

@@ -1,12 +1,12 @@
 export { checkDescription } from "./bootstrap.ts";
 export { checkNoDuplicateMember } from "./duplicate-member-check.ts";
 export { findCluster, type InitBackup, initCluster, type InitResult } from "./init.ts";
-export type { LeavingMember } from "./keep-verdict.ts";
+export type { LeavingMember } from "./keep-decision.ts";
 export { type Choice, joinsByItself, keepBranch } from "./keep.ts";
-export { KeyWait } from "./outdated-key.ts";
-export type { RecoveryPlan } from "./recover-verdict.ts";
+export { ClusterKeyCheck } from "./cluster-key-check.ts";
+export type { RecoveryPlan } from "./recover-decision.ts";
 export { planRecovery, recoverCluster } from "./recover.ts";
 export { nameAsker } from "./shared-names.ts";
 export { openMember } from "./start-opening.ts";
-export { LifecycleError, type ToolPorts } from "./tool.ts";
+export { LifecycleError, type ToolPorts } from "./command-context.ts";
 export { DirectoryChanged } from "./waiting-machine.ts";

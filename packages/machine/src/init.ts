@@ -1,7 +1,7 @@
 /** The command's part of `quorate init`. `init-plan.ts` has the protocol. */
 import { type DiskFile, errorText, hexId, sleepOn, toHex } from "@quorate/base";
 import {
-  type At,
+  type ReportFromUrl,
   backupPath,
   chunkBytesMax,
   chunkHeadBytes,
@@ -11,15 +11,15 @@ import {
   type InitPlan,
   isLed,
   ofKind,
-  type OrderReply,
-  survey,
+  type AdminResponse,
+  discoverPeers,
   type WaitingReport,
 } from "@quorate/member";
 import type { Sha256 } from "@quorate/datadir";
 import { allSeedPeers } from "./belonging.ts";
-import { decideInit, type InitVerdict, mayPass } from "./init-verdict.ts";
+import { decideInit, type InitDecision, mayPass } from "./init-decision.ts";
 import { serves, whenAll } from "./serving.ts";
-import { LifecycleError, order, type LifecycleTool, toolOf, type ToolPorts } from "./tool.ts";
+import { LifecycleError, callAdmin, type CommandContext, commandContextOf, type ToolPorts } from "./command-context.ts";
 import { clustersText, formerClusterAdvice, silenceText } from "./waiting-text.ts";
 
 /** A backup that the caller has verified. */
@@ -57,7 +57,7 @@ export interface InitResult {
   }[];
 }
 
-type Machine = At<WaitingReport>;
+type Machine = ReportFromUrl<WaitingReport>;
 
 const retryMs = 250;
 /** Time for the start of the members, and for each step with a backup. It grows with the size of the backup. */
@@ -67,9 +67,9 @@ const unchanged = "No cluster was bootstrapped.";
 const machinesText = (machines: readonly Machine[]): string =>
   machines.map(({ name, url }) => `${name} at ${url}`).join(", ");
 
-function refusalOf(verdict: Exclude<InitVerdict, { kind: "bootstrap" | "exists" }>): LifecycleError {
+function refusalOf(decision: Exclude<InitDecision, { kind: "bootstrap" | "exists" }>): LifecycleError {
   const refusal = (message: string, advice: string) => new LifecycleError(message, `${unchanged} ${advice}`);
-  switch (verdict.kind) {
+  switch (decision.kind) {
     case "starting":
       return new LifecycleError(
         "another quorate init has bootstrapped a cluster, which is still starting",
@@ -77,52 +77,52 @@ function refusalOf(verdict: Exclude<InitVerdict, { kind: "bootstrap" | "exists" 
       );
     case "two-clusters":
       return refusal(
-        `the seed peers belong to several clusters: ${clustersText(verdict.clusters)}`,
+        `the seed peers belong to several clusters: ${clustersText(decision.clusters)}`,
         "Correct --peers.",
       );
     case "silent":
       return refusal(
-        `no answer from ${silenceText(verdict.reports)}`,
+        `no answer from ${silenceText(decision.reports)}`,
         "Every seed peer must answer, because a silent one may have the data of a cluster. Run `quorate start` there, with the same cluster key or CA, or correct --peers. If a member runs there, check its --initial-advertise-peer-urls. The seed peers of the waiting machines count too. If a machine is gone for good, name it in --without.",
       );
     case "former-cluster":
       return refusal(
-        `the cluster at ${verdict.url} has these machines in its --peers`,
-        formerClusterAdvice(verdict.url),
+        `the cluster at ${decision.url} has these machines in its --peers`,
+        formerClusterAdvice(decision.url),
       );
     case "not-empty":
       return refusal(
-        `these machines have the files of an earlier member: ${machinesText(verdict.machines)}`,
+        `these machines have the files of an earlier member: ${machinesText(decision.machines)}`,
         "`quorateutl doctor DIR` tells what they still hold. For a new cluster, move their data directories away, and restart them.",
       );
     case "same-name":
-      return refusal(`machines have the same name: ${machinesText(verdict.machines)}`, "Give each its own --name.");
+      return refusal(`machines have the same name: ${machinesText(decision.machines)}`, "Give each its own --name.");
     case "same-url":
       return refusal(
-        `machines advertise the same peer URL: ${machinesText(verdict.machines)}`,
+        `machines advertise the same peer URL: ${machinesText(decision.machines)}`,
         "Give each its own --initial-advertise-peer-urls.",
       );
     case "only-standbys":
       return refusal("all machines run with --standby, so none would vote", "Leave this flag out at the main site.");
     case "undecided":
       return refusal(
-        `an earlier quorate init was interrupted, and only ${verdict.name} knows whether it has bootstrapped a cluster`,
+        `an earlier quorate init was interrupted, and only ${decision.name} knows whether it has bootstrapped a cluster`,
         "Start that machine. If it is gone for good, remove the folder founding from the other data directories, and restart their processes.",
       );
   }
 }
 
 /** @returns why the attempt must be retried, or undefined. @throws LifecycleError if the machine refuses. */
-function obstacleIn(reply: OrderReply, machine: Machine): LifecycleError | undefined {
+function obstacleIn(reply: AdminResponse, machine: Machine): LifecycleError | undefined {
   if (reply.kind === "done") return undefined;
   const message = `${machinesText([machine])}: ${reply.why}`;
   if (reply.kind === "refused") throw new LifecycleError(message, unchanged);
   return new LifecycleError(message, "Run this command again. It never bootstraps a second cluster.");
 }
 
-async function sendChunk({ directory }: ToolPorts, { url }: Machine, chunk: Uint8Array): Promise<OrderReply> {
+async function sendChunk({ peerRpc }: ToolPorts, { url }: Machine, chunk: Uint8Array): Promise<AdminResponse> {
   try {
-    const { status, body } = await directory.lease([url], backupPath, chunk, stepMs());
+    const { status, body } = await peerRpc.lease([url], backupPath, chunk, stepMs());
     return status === 200 ? done : { kind: "overtaken", why: String(body) };
   } catch (error) {
     return { kind: "unknown", why: errorText(error) };
@@ -130,12 +130,12 @@ async function sendChunk({ directory }: ToolPorts, { url }: Machine, chunk: Uint
 }
 
 async function sendBackup(
-  tool: LifecycleTool,
+  context: CommandContext,
   machines: readonly Machine[],
   id: bigint,
   backup: InitBackup,
 ): Promise<LifecycleError | undefined> {
-  const atAll = async (send: (machine: Machine) => Promise<OrderReply>): Promise<LifecycleError | undefined> =>
+  const atAll = async (send: (machine: Machine) => Promise<AdminResponse>): Promise<LifecycleError | undefined> =>
     (await Promise.all(machines.map(async (machine) => obstacleIn(await send(machine), machine)))).find(Boolean);
   const size = backup.file.size();
   const hash = backup.sha256();
@@ -148,19 +148,19 @@ async function sendBackup(
     const chunk = buffer.subarray(0, chunkHeadBytes + count);
     head.setBigUint64(8, BigInt(at));
     hash.update(chunk.subarray(chunkHeadBytes));
-    const obstacle = await atAll((machine) => sendChunk(tool, machine, chunk));
+    const obstacle = await atAll((machine) => sendChunk(context, machine, chunk));
     if (obstacle !== undefined) return obstacle;
     at += count;
     backup.onSent?.(at, size);
   }
   const seal = { id, sha256: toHex(hash.digest()) };
-  return await atAll(({ url }) => order(tool, url, "seal", seal, stepMs(size)));
+  return await atAll(({ url }) => callAdmin(context, url, "seal", seal, stepMs(size)));
 }
 
 /** @returns undefined if the bootstrap is decided. */
 async function bootstrap(
-  tool: LifecycleTool,
-  { machines, voters }: Extract<InitVerdict, { kind: "bootstrap" }>,
+  context: CommandContext,
+  { machines, voters }: Extract<InitDecision, { kind: "bootstrap" }>,
   plan: InitPlan,
   { backup, beforeBootstrap }: InitOptions,
 ): Promise<LifecycleError | undefined> {
@@ -168,25 +168,25 @@ async function bootstrap(
   for (const machine of machines) {
     const reservation = { ...plan, replaces: machine.reservation?.id ?? 0n };
     const obstacle = obstacleIn(
-      await order(tool, machine.url, "reservation", reservation, tool.machines.deadlines.lastMs),
+      await callAdmin(context, machine.url, "reservation", reservation, context.rpc.deadlines.lastMs),
       machine,
     );
     if (obstacle !== undefined) return obstacle;
   }
   const [decider, ...others] = voters as [Machine, ...Machine[]];
-  const unsent = backup && (await sendBackup(tool, voters, id, backup));
+  const unsent = backup && (await sendBackup(context, voters, id, backup));
   if (unsent !== undefined) return unsent;
   await beforeBootstrap?.();
-  const obstacle = obstacleIn(await order(tool, decider.url, "bootstrap", { id }), decider);
-  // Failures are ignored here, because the other voters also learn of the decision from their own surveys.
-  if (obstacle === undefined) await Promise.all(others.map(({ url }) => order(tool, url, "bootstrap", { id })));
+  const obstacle = obstacleIn(await callAdmin(context, decider.url, "bootstrap", { id }), decider);
+  // Failures are ignored here, because the other voters also learn of the decision from their own polls.
+  if (obstacle === undefined) await Promise.all(others.map(({ url }) => callAdmin(context, url, "bootstrap", { id })));
   return obstacle;
 }
 
-function resultOf(clusterId: bigint, reports: readonly At[], isNew: boolean): InitResult {
+function resultOf(clusterId: bigint, reports: readonly ReportFromUrl[], isNew: boolean): InitResult {
   const own = ofKind(reports, "member").filter(({ handshake }) => handshake.clusterId === clusterId);
-  const foreign = ofKind(reports, "foreign").filter((one) => one.clusterId === clusterId);
-  const [newest] = [...own.toSorted((a, b) => b.handshake.applied - a.handshake.applied), ...foreign];
+  const etcdMembers = ofKind(reports, "etcd").filter((one) => one.clusterId === clusterId);
+  const [newest] = [...own.toSorted((a, b) => b.handshake.applied - a.handshake.applied), ...etcdMembers];
   const members = (newest?.members ?? []).map(({ id, name, isLearner, peerUrls, clientUrls }) => {
     const zone = own.find(({ handshake }) => handshake.id === id)?.handshake.zone ?? "";
     return { id: hexId(id), name, zone, isVoter: !isLearner, peerUrls, clientUrls };
@@ -195,10 +195,10 @@ function resultOf(clusterId: bigint, reports: readonly At[], isNew: boolean): In
   return { isNew, clusterId: hexId(clusterId), hasLeader: own.some(isLed), members };
 }
 
-async function whenServing(tool: LifecycleTool, machines: readonly Machine[], plan: InitPlan): Promise<InitResult> {
+async function whenServing(context: CommandContext, machines: readonly Machine[], plan: InitPlan): Promise<InitResult> {
   const urls = machines.map(({ url }) => url);
-  const reports = await whenAll(tool, urls, serves, stepMs(plan.backup?.bytes));
-  const late = machines.filter((_machine, at) => !serves(reports[at] as At));
+  const reports = await whenAll(context, urls, serves, stepMs(plan.backup?.bytes));
+  const late = machines.filter((_machine, at) => !serves(reports[at] as ReportFromUrl));
   if (late.length === 0) return resultOf(clusterOf(plan).clusterId, reports, true);
   throw new LifecycleError(
     `the cluster is bootstrapped, but these members do not serve yet: ${machinesText(late)}`,
@@ -206,32 +206,32 @@ async function whenServing(tool: LifecycleTool, machines: readonly Machine[], pl
   );
 }
 
-async function look(
-  tool: LifecycleTool,
+async function poll(
+  context: CommandContext,
   endMs: number,
-): Promise<{ readonly reports: At[]; readonly verdict: InitVerdict }> {
-  const { clock, machines, without = [] } = tool;
-  const seedPeers = await tool.seedPeers(stepMs());
-  const reports = await survey(machines, seedPeers, {}, { leftMs: endMs - clock.nowMs() });
-  const verdict = decideInit(seedPeers, reports, (url) => without.some((host) => host.has(url)));
+): Promise<{ readonly reports: ReportFromUrl[]; readonly decision: InitDecision }> {
+  const { clock, rpc, without = [] } = context;
+  const seedPeers = await context.seedPeers(stepMs());
+  const reports = await discoverPeers(rpc, seedPeers, {}, { leftMs: endMs - clock.nowMs() });
+  const decision = decideInit(seedPeers, reports, (url) => without.some((host) => host.has(url)));
   const unused = without.find((host) => !allSeedPeers(seedPeers, reports).some((url) => host.has(url)));
-  if (verdict.kind === "bootstrap" && unused !== undefined)
+  if (decision.kind === "bootstrap" && unused !== undefined)
     throw new LifecycleError(
       `--without ${unused.text} is no seed peer of the command or of a machine`,
       `${unchanged} Correct it, or leave it out.`,
     );
-  return { reports, verdict };
+  return { reports, decision };
 }
 
 /** Returns the ID of the machines' cluster, or undefined if `initCluster` would bootstrap one. @throws LifecycleError */
 export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<bigint | undefined> {
   const { clock } = ports;
-  const tool = toolOf(ports, timeoutMs);
+  const context = commandContextOf(ports, timeoutMs);
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, 2 * retryMs)) {
-    const { verdict } = await look(tool, endMs);
-    if (verdict.kind === "exists") return verdict.cluster.clusterId;
-    if (verdict.kind === "bootstrap") return undefined;
-    if (!mayPass(verdict) || clock.nowMs() >= endMs) throw refusalOf(verdict);
+    const { decision } = await poll(context, endMs);
+    if (decision.kind === "exists") return decision.cluster.clusterId;
+    if (decision.kind === "bootstrap") return undefined;
+    if (!mayPass(decision) || clock.nowMs() >= endMs) throw refusalOf(decision);
   }
 }
 
@@ -239,17 +239,17 @@ export async function findCluster(ports: ToolPorts, timeoutMs: number): Promise<
 export async function initCluster(ports: ToolPorts, options: InitOptions): Promise<InitResult> {
   const { timeoutMs, backup } = options;
   const { clock, random } = ports;
-  const tool = toolOf(ports, timeoutMs);
+  const context = commandContextOf(ports, timeoutMs);
   let last: { readonly machines: readonly Machine[]; readonly plan: InitPlan } | undefined;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, retryMs + random.below(retryMs))) {
-    const { reports, verdict } = await look(tool, endMs);
+    const { reports, decision } = await poll(context, endMs);
     let obstacle: LifecycleError | undefined;
-    if (verdict.kind === "exists") {
+    if (decision.kind === "exists") {
       // If the cluster is that of the last attempt, this command has created it, and only the answer was lost.
-      if (last === undefined || clusterOf(last.plan).clusterId !== verdict.cluster.clusterId)
-        return resultOf(verdict.cluster.clusterId, reports, false);
-    } else if (verdict.kind === "bootstrap") {
-      const { machines, voters } = verdict;
+      if (last === undefined || clusterOf(last.plan).clusterId !== decision.cluster.clusterId)
+        return resultOf(decision.cluster.clusterId, reports, false);
+    } else if (decision.kind === "bootstrap") {
+      const { machines, voters } = decision;
       const toInitialMember = ({ name, zone, peerUrls, token }: Machine): InitialMember => ({
         name,
         zone,
@@ -261,17 +261,17 @@ export async function initCluster(ports: ToolPorts, options: InitOptions): Promi
         initialMembers: voters.map(toInitialMember),
         spares: machines.filter((one) => !voters.includes(one)).map(toInitialMember),
         evictedPeers: ofKind(reports, "silent").flatMap(({ url }) =>
-          tool.without?.some((host) => host.has(url)) ? url : [],
+          context.without?.some((host) => host.has(url)) ? url : [],
         ),
         backup: backup && { bytes: backup.file.size(), bump: backup.bump },
       };
       last = { machines, plan };
-      obstacle = await bootstrap(tool, verdict, plan, options);
+      obstacle = await bootstrap(context, decision, plan, options);
     } else {
-      obstacle = refusalOf(verdict);
-      if (!mayPass(verdict)) throw obstacle;
+      obstacle = refusalOf(decision);
+      if (!mayPass(decision)) throw obstacle;
     }
-    if (obstacle === undefined && last !== undefined) return await whenServing(tool, last.machines, last.plan);
+    if (obstacle === undefined && last !== undefined) return await whenServing(context, last.machines, last.plan);
     if (obstacle !== undefined && clock.nowMs() >= endMs) throw obstacle;
   }
 }

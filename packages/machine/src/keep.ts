@@ -12,24 +12,24 @@
  */
 import { invariant, sleepOn, type Timer } from "@quorate/base";
 import {
-  askReport,
-  type At,
+  fetchReport,
+  type ReportFromUrl,
   byNewestLog,
   covers,
   type DivergentWrites,
   type Handshake,
   haveDiverged,
   ofKind,
-  type OrderReply,
+  type AdminResponse,
   runsStart,
-  survey,
+  discoverPeers,
 } from "@quorate/member";
 import type { RemoteMember } from "@quorate/datadir";
-import { decideKeep, type KeepPlan, type KeepVerdict, type LeavingMember } from "./keep-verdict.ts";
-import type { Survivor } from "./recover-verdict.ts";
+import { decideKeep, type KeepPlan, type KeepDecision, type LeavingMember } from "./keep-decision.ts";
+import type { Survivor } from "./recover-decision.ts";
 import { carryOut, checkRights, unchangedError, recoveryErrorOf, servingMs } from "./recover.ts";
 import { serves, whenAll } from "./serving.ts";
-import { LifecycleError, order, type LifecycleTool, toolOf, type ToolPorts } from "./tool.ts";
+import { LifecycleError, callAdmin, type CommandContext, commandContextOf, type ToolPorts } from "./command-context.ts";
 import { silenceText } from "./waiting-text.ts";
 
 const retryMs = 250;
@@ -44,7 +44,7 @@ export interface KeepOptions {
   /** The name, the ID or a peer URL of a member of the branch that goes on. */
   readonly member: string;
   readonly timeoutMs: number;
-  /** Rejects unless the operator agrees. @param isRepeated the other branch has taken writes since the first question. */
+  /** Rejects unless the operator agrees. @param isRepeated the other branch has taken writes since it was first asked. */
   agree(choice: Choice, isRepeated: boolean): Promise<void>;
 }
 
@@ -58,22 +58,22 @@ const listText = (members: readonly Survivor[]): string =>
   members.map(({ handshake }) => `${handshake.name} at ${handshake.peerUrls.join()}`).join(", ");
 
 function refusalOfKeep(
-  verdict: Exclude<KeepVerdict, KeepPlan>,
+  decision: Exclude<KeepDecision, KeepPlan>,
   member: string,
-  reports: readonly At[],
+  reports: readonly ReportFromUrl[],
 ): LifecycleError {
   const silence = silenceText(reports) === "" ? "" : ` No answer from ${silenceText(reports)}.`;
-  switch (verdict.kind) {
+  switch (decision.kind) {
     case "hidden":
-      return recoveryErrorOf(verdict, reports);
+      return recoveryErrorOf(decision, reports);
     case "unknown-member":
       return unchangedError(
         `--keep ${member} is no member that answers`,
-        `Start it, or correct the name. These answer: ${listText(verdict.members) || "none"}.${silence}`,
+        `Start it, or correct the name. These answer: ${listText(decision.members) || "none"}.${silence}`,
       );
     case "ambiguous":
       return unchangedError(
-        `both branches have a member ${member}: ${listText(verdict.members)}`,
+        `both branches have a member ${member}: ${listText(decision.members)}`,
         "Give its peer URL to --keep.",
       );
     case "no-data":
@@ -90,34 +90,34 @@ function refusalOfKeep(
 }
 
 /** Surveys the machines twice: to find the kept branch, and then to ask each member which writes that branch lacks. */
-async function look(
-  tool: LifecycleTool,
+async function poll(
+  context: CommandContext,
   member: string,
   leftMs: number,
-): Promise<{ verdict: KeepVerdict; reports: At[] }> {
-  const seedPeers = await tool.seedPeers();
-  const first = await survey(tool.machines, seedPeers, { confirm: true }, { leftMs });
+): Promise<{ decision: KeepDecision; reports: ReportFromUrl[] }> {
+  const seedPeers = await context.seedPeers();
+  const first = await discoverPeers(context.rpc, seedPeers, { confirm: true }, { leftMs });
   checkRights(ofKind(first, "member"));
   const draft = decideKeep(member, first);
-  if (draft.kind !== "keep") return { verdict: draft, reports: first };
-  const question = { confirm: true, against: draft.kept[0].handshake };
+  if (draft.kind !== "keep") return { decision: draft, reports: first };
+  const request = { confirm: true, against: draft.kept[0].handshake };
   const reports = await Promise.all(
-    first.map(async (one) => (one.kind === "member" ? await askReport(tool.machines, one.url, question) : one)),
+    first.map(async (one) => (one.kind === "member" ? await fetchReport(context.rpc, one.url, request) : one)),
   );
-  return { verdict: decideKeep(member, reports), reports };
+  return { decision: decideKeep(member, reports), reports };
 }
 
-/** @param patienceMs how long it waits for machines that do not answer. */
-async function planChoice(tool: LifecycleTool, member: string, patienceMs: number): Promise<Choice> {
-  const { clock, machines } = tool;
-  for (const endMs = clock.nowMs() + patienceMs; ; await sleepOn(clock, retryMs)) {
-    const { verdict, reports } = await look(tool, member, endMs - clock.nowMs());
-    const mayPass = verdict.kind === "hidden" || ofKind(reports, "silent").some(({ isUnknown }) => isUnknown);
+/** @param timeoutMs how long it waits for machines that do not answer. */
+async function planChoice(context: CommandContext, member: string, timeoutMs: number): Promise<Choice> {
+  const { clock, rpc } = context;
+  for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, retryMs)) {
+    const { decision, reports } = await poll(context, member, endMs - clock.nowMs());
+    const mayPass = decision.kind === "hidden" || ofKind(reports, "silent").some(({ isUnknown }) => isUnknown);
     if (mayPass && clock.nowMs() < endMs) continue;
-    if (verdict.kind !== "keep") throw refusalOfKeep(verdict, member, reports);
-    const [against] = verdict.leaving.map(({ handshake }) => handshake).toSorted(byNewestLog);
-    const report = against && (await askReport(machines, verdict.kept[0].url, { against }));
-    return { ...verdict, divergentWrites: report?.kind === "member" ? report.divergentWrites : undefined };
+    if (decision.kind !== "keep") throw refusalOfKeep(decision, member, reports);
+    const [against] = decision.leaving.map(({ handshake }) => handshake).toSorted(byNewestLog);
+    const report = against && (await fetchReport(rpc, decision.kept[0].url, { against }));
+    return { ...decision, divergentWrites: report?.kind === "member" ? report.divergentWrites : undefined };
   }
 }
 
@@ -137,21 +137,24 @@ const interrupted = (message: string): LifecycleError =>
   );
 
 /** Tells whether a machine may still take writes that the branch of `kept` lacks. */
-const mayWriteApart = (one: At, kept: Handshake): boolean =>
+const mayWriteApart = (one: ReportFromUrl, kept: Handshake): boolean =>
   one.kind === "member" ? !one.handshake.branch.isStopped && haveDiverged(one.handshake, kept) : one.kind !== "waiting";
 
 /**
  * Stops the members of the other branch, and returns their reports. One round must show all of them stopped, because a
  * member resumes while its branch has a quorum.
  */
-async function stopOthers(tool: LifecycleTool, { kept: [{ handshake: kept }], leaving }: KeepPlan): Promise<At[]> {
-  const { clock, machines } = tool;
-  const stop = async ({ url }: At): Promise<void> => {
-    const reply = await order(tool, url, "stop", { kept });
+async function stopOthers(
+  context: CommandContext,
+  { kept: [{ handshake: kept }], leaving }: KeepPlan,
+): Promise<ReportFromUrl[]> {
+  const { clock, rpc } = context;
+  const stop = async ({ url }: ReportFromUrl): Promise<void> => {
+    const reply = await callAdmin(context, url, "stop", { kept });
     if (reply.kind === "refused") throw interrupted(`the member at ${url} cannot stop serving: ${reply.why}`);
   };
   for (const endMs = clock.nowMs() + servingMs; ; await sleepOn(clock, retryMs)) {
-    const reports = await Promise.all(answering(leaving).map((url) => askReport(machines, url, { against: kept })));
+    const reports = await Promise.all(answering(leaving).map((url) => fetchReport(rpc, url, { against: kept })));
     const [first, ...more] = reports.filter((one) => mayWriteApart(one, kept));
     if (first === undefined) return reports;
     if (clock.nowMs() >= endMs) throw interrupted(`the member at ${first.url} has not stopped serving`);
@@ -160,15 +163,19 @@ async function stopOthers(tool: LifecycleTool, { kept: [{ handshake: kept }], le
 }
 
 /** Runs `work` while the members take no part in Raft. */
-async function whilePaused<T>(tool: LifecycleTool, members: readonly Survivor[], work: () => Promise<T>): Promise<T> {
+async function whilePaused<T>(
+  context: CommandContext,
+  members: readonly Survivor[],
+  work: () => Promise<T>,
+): Promise<T> {
   const term = Math.max(...members.map(({ handshake }) => handshake.term));
-  const pause = ({ url, handshake: { runId } }: Survivor): Promise<OrderReply> =>
-    order(tool, url, "pause", { runId, term });
+  const pause = ({ url, handshake: { runId } }: Survivor): Promise<AdminResponse> =>
+    callAdmin(context, url, "pause", { runId, term });
   const replies = await Promise.all(members.map(pause));
   for (const [at, reply] of replies.entries())
     if (reply.kind !== "done") throw interrupted(`${members[at]?.handshake.name}: ${reply.why}`);
   const renew = (): Timer =>
-    tool.clock.startTimer(tool.machines.deadlines.firstMs, () => {
+    context.clock.startTimer(context.rpc.deadlines.firstMs, () => {
       timer = renew();
       // A member that has its new leader refuses.
       for (const one of members) pause(one).catch(() => undefined);
@@ -178,16 +185,16 @@ async function whilePaused<T>(tool: LifecycleTool, members: readonly Survivor[],
 }
 
 /** Takes step 3, with the final logs of both branches. */
-async function store(tool: LifecycleTool, agreed: KeepPlan, others: readonly At[]): Promise<KeepResult> {
+async function store(context: CommandContext, agreed: KeepPlan, others: readonly ReportFromUrl[]): Promise<KeepResult> {
   const areFinal = !others.some((one) => mayWriteApart(one, agreed.kept[0].handshake));
   invariant(areFinal, "a choice is stored while the other branch may still write");
-  const question = { confirm: agreed.recovery === undefined };
-  const kept = await Promise.all(agreed.kept.map(({ url }) => askReport(tool.machines, url, question)));
-  const isSame = (one: At, at: number): boolean =>
+  const request = { confirm: agreed.recovery === undefined };
+  const kept = await Promise.all(agreed.kept.map(({ url }) => fetchReport(context.rpc, url, request)));
+  const isSame = (one: ReportFromUrl, at: number): boolean =>
     one.kind === "member" && one.handshake.runId === agreed.kept[at]?.handshake.runId;
   const reports = ofKind(kept, "member").map((one) => ({ ...one, divergedMembers: agreed.leaving }));
   const plan = decideKeep(agreed.kept[0].handshake.peerUrls[0] ?? "", [...reports, ...others]);
-  if (plan.kind !== "keep" || !kept.every(isSame) || (plan.recovery === undefined) !== question.confirm)
+  if (plan.kind !== "keep" || !kept.every(isSame) || (plan.recovery === undefined) !== request.confirm)
     throw interrupted("the kept branch has changed since the plan was made");
   const {
     kept: [{ url, handshake, compactRevision }],
@@ -196,10 +203,10 @@ async function store(tool: LifecycleTool, agreed: KeepPlan, others: readonly At[
     recovery,
   } = plan;
   invariant(leaving.length === 0 || logs.length > 0, "a branch is dropped without the end of its log");
-  if (recovery !== undefined) return { leaving, revision: await carryOut(tool, recovery, interrupted) };
+  if (recovery !== undefined) return { leaving, revision: await carryOut(context, recovery, interrupted) };
   const hasJumped = logs.every(({ revision }) => revision < compactRevision);
   invariant(hasJumped, "the revision would fall for the clients of the dropped branch");
-  const reply = await order(tool, url, "drop", { runId: handshake.runId, logs });
+  const reply = await callAdmin(context, url, "drop", { runId: handshake.runId, logs });
   if (reply.kind === "done") return { leaving, revision: handshake.revision };
   throw new LifecycleError(
     `${handshake.name} has not confirmed the choice: ${reply.why}`,
@@ -215,10 +222,10 @@ export const joinsByItself = ({ handshake }: LeavingMember, { kept }: KeepPlan):
  * Waits until the kept member serves, and returns its handshake. It fails if another operator has kept the other branch
  * meanwhile: the member has then stopped, or has joined with a new ID.
  */
-async function confirmKept(tool: LifecycleTool, { kept: [{ url, handshake }] }: KeepPlan): Promise<Handshake> {
-  const hasLeft = (one: At): boolean =>
+async function confirmKept(context: CommandContext, { kept: [{ url, handshake }] }: KeepPlan): Promise<Handshake> {
+  const hasLeft = (one: ReportFromUrl): boolean =>
     one.kind === "member" && (one.handshake.id !== handshake.id || one.handshake.branch.isStopped);
-  const [report] = await whenAll(tool, [url], (one) => serves(one) || hasLeft(one), servingMs);
+  const [report] = await whenAll(context, [url], (one) => serves(one) || hasLeft(one), servingMs);
   if (report?.kind === "member" && serves(report) && !hasLeft(report)) return report.handshake;
   throw new LifecycleError(
     `the choice was stored, but the branch of ${handshake.name} does not serve now`,
@@ -229,19 +236,19 @@ async function confirmKept(tool: LifecycleTool, { kept: [{ url, handshake }] }: 
 /** Resolves when the kept branch serves, and the members of the other one that answer have joined it. @throws LifecycleError */
 export async function keepBranch(ports: ToolPorts, options: KeepOptions): Promise<KeepResult> {
   const { member, timeoutMs } = options;
-  const tool = toolOf(ports, options.timeoutMs);
-  const shown = await planChoice(tool, member, timeoutMs);
+  const context = commandContextOf(ports, options.timeoutMs);
+  const shown = await planChoice(context, member, timeoutMs);
   await options.agree(shown, false);
   // Plan again, because the cluster may have changed while the operator read the plan.
-  const agreed = await planChoice(tool, member, 0);
+  const agreed = await planChoice(context, member, 0);
   if (exceeds(agreed, shown)) await options.agree(agreed, true);
-  const others = await stopOthers(tool, agreed);
-  const result = await whilePaused(tool, agreed.recovery === undefined ? [] : agreed.kept, () =>
-    store(tool, agreed, others),
+  const others = await stopOthers(context, agreed);
+  const result = await whilePaused(context, agreed.recovery === undefined ? [] : agreed.kept, () =>
+    store(context, agreed, others),
   );
   const joining = answering(agreed.leaving.filter((one) => joinsByItself(one, agreed)));
-  const joined = await whenAll(tool, joining, serves, servingMs);
-  const kept = await confirmKept(tool, agreed);
+  const joined = await whenAll(context, joining, serves, servingMs);
+  const kept = await confirmKept(context, agreed);
   const late = joined.filter((one) => !serves(one) || (one.kind === "member" && haveDiverged(one.handshake, kept)));
   if (late.length === 0) return result;
   throw new LifecycleError(

@@ -11,11 +11,11 @@
  */
 import { memberText } from "@quorate/api";
 import { compareIds, invariant, sleepOn } from "@quorate/base";
-import { type At, isEmpty, ofKind, type OrderReply, survey } from "@quorate/member";
+import { type ReportFromUrl, isEmpty, ofKind, type AdminResponse, discoverPeers } from "@quorate/member";
 import { allSeedPeers, withoutNeighbours } from "./belonging.ts";
-import { decideRecovery, type RecoverVerdict, type RecoveryPlan, type Survivor } from "./recover-verdict.ts";
+import { decideRecovery, type RecoverDecision, type RecoveryPlan, type Survivor } from "./recover-decision.ts";
 import { serves, whenAll } from "./serving.ts";
-import { LifecycleError, order, type LifecycleTool, toolOf, type ToolPorts } from "./tool.ts";
+import { LifecycleError, callAdmin, type CommandContext, commandContextOf, type ToolPorts } from "./command-context.ts";
 import { silenceText } from "./waiting-text.ts";
 
 const retryMs = 250;
@@ -29,13 +29,13 @@ const timelineText = (members: readonly Survivor[]): string =>
   `${members.map(({ handshake }) => handshake.name).join(", ")} at revision ${members[0]?.handshake.revision}`;
 
 export function recoveryErrorOf(
-  verdict: Exclude<RecoverVerdict, RecoveryPlan>,
-  reports: readonly At[],
+  decision: Exclude<RecoverDecision, RecoveryPlan>,
+  reports: readonly ReportFromUrl[],
 ): LifecycleError {
-  switch (verdict.kind) {
+  switch (decision.kind) {
     case "has-quorum":
       return unchangedError(
-        `the cluster has a quorum, as ${memberText(verdict.witness.handshake)} confirms`,
+        `the cluster has a quorum, as ${memberText(decision.witness.handshake)} confirms`,
         "`quoratectl member status` tells what it still needs.",
       );
     case "electing":
@@ -43,29 +43,29 @@ export function recoveryErrorOf(
         "enough voters for a quorum run",
         "If they elect no leader, check the network between their peer URLs, and their logs.",
       );
-    case "foreign":
+    case "etcd":
       return unchangedError(
-        `the members at ${verdict.urls.join(", ")} run etcd`,
+        `the members at ${decision.urls.join(", ")} run etcd`,
         "Start this release on their directories, or take the steps that `quoratectl doctor` prints.",
       );
     case "other-key":
       return unchangedError(
-        `a quorum may run at ${verdict.urls.join(", ")}, where the certificates do not fit those of this command`,
+        `a quorum may run at ${decision.urls.join(", ")}, where the certificates do not fit those of this command`,
         "Give this command and all members the newest cluster key, or current certificates, and check the clocks. If these addresses belong to another cluster now, block them in the firewall of this machine, and run this command again.",
       );
     case "hidden":
       return unchangedError(
-        `${memberText(verdict.member)} does not answer here, but other members hear it`,
+        `${memberText(decision.member)} does not answer here, but other members hear it`,
         "Run this command on a machine that reaches all members, or stop that member.",
       );
     case "running":
       return unchangedError(
-        `an earlier quorate recover continues from ${memberText(verdict.member)}, which does not answer`,
+        `an earlier quorate recover continues from ${memberText(decision.member)}, which does not answer`,
         "Wait until it has started. If it is lost too, stop it for good, and restart the other members.",
       );
     case "choose":
       return unchangedError(
-        `${verdict.timelines.length > 1 ? "the members have different timelines" : "these members have stopped for another branch"}: ${verdict.timelines.map(timelineText).join(", and ")}`,
+        `${decision.timelines.length > 1 ? "the members have different timelines" : "these members have stopped for another branch"}: ${decision.timelines.map(timelineText).join(", and ")}`,
         "Only you know which writes to keep. Add --keep with a member of the branch that goes on. The command then shows the writes that only each branch has, and asks.",
       );
     case "no-data":
@@ -87,7 +87,7 @@ export function recoveryErrorOf(
 }
 
 /**
- * Checks in advance that all `members` accept orders, so that the command does not stop halfway.
+ * Checks in advance that all `members` accept admin calls, so that the command does not stop halfway.
  *
  * @throws LifecycleError
  */
@@ -100,9 +100,9 @@ export function checkRights(members: readonly Survivor[]): void {
   );
 }
 
-async function ownReports(tool: LifecycleTool, leftMs: number): Promise<At[]> {
-  const seedPeers = await tool.seedPeers();
-  const reports = await survey(tool.machines, seedPeers, { confirm: true }, { leftMs });
+async function ownReports(context: CommandContext, leftMs: number): Promise<ReportFromUrl[]> {
+  const seedPeers = await context.seedPeers();
+  const reports = await discoverPeers(context.rpc, seedPeers, { confirm: true }, { leftMs });
   return withoutNeighbours([{ peers: allSeedPeers(seedPeers, reports) }], reports);
 }
 
@@ -119,19 +119,19 @@ export async function planRecovery(
   onSilence?: (text: string) => void,
 ): Promise<RecoveryPlan> {
   const { clock } = ports;
-  const tool = toolOf(ports, timeoutMs);
+  const context = commandContextOf(ports, timeoutMs);
   let hasTold = false;
   for (const endMs = clock.nowMs() + timeoutMs; ; await sleepOn(clock, retryMs)) {
-    const reports = await ownReports(tool, endMs - clock.nowMs());
-    const verdict = decideRecovery(reports);
-    if ("from" in verdict) checkRights(verdict.survivors);
+    const reports = await ownReports(context, endMs - clock.nowMs());
+    const decision = decideRecovery(reports);
+    if ("from" in decision) checkRights(decision.survivors);
     const unknown = ofKind(reports, "silent").filter(({ isUnknown }) => isUnknown);
     // A machine that has not answered yet may have the newest log.
-    const restsOnSilence = unknown.length > 0 && ("from" in verdict || verdict.kind === "no-data");
-    const mayPass = restsOnSilence || ["electing", "hidden", "running"].includes(verdict.kind);
+    const restsOnSilence = unknown.length > 0 && ("from" in decision || decision.kind === "no-data");
+    const mayPass = restsOnSilence || ["electing", "hidden", "running"].includes(decision.kind);
     if (!mayPass || clock.nowMs() >= endMs) {
-      if ("from" in verdict) return verdict;
-      throw recoveryErrorOf(verdict, reports);
+      if ("from" in decision) return decision;
+      throw recoveryErrorOf(decision, reports);
     }
     if (restsOnSilence && !hasTold) onSilence?.(silenceText(unknown));
     hasTold ||= restsOnSilence;
@@ -146,21 +146,25 @@ const overtaken = (message: string): LifecycleError => unchangedError(message, "
  * @returns the new revision, when all survivors serve. @throws LifecycleError
  */
 export async function recoverCluster(ports: ToolPorts, plan: RecoveryPlan, timeoutMs: number): Promise<number> {
-  const tool = toolOf(ports, timeoutMs);
+  const context = commandContextOf(ports, timeoutMs);
   const isBack = ({ handshake }: Survivor): boolean =>
     plan.missing.some(({ id }) => id === handshake.id) && !plan.runIds.includes(handshake.runId) && !isEmpty(handshake);
-  const back = ofKind(await ownReports(tool, timeoutMs), "member").find(isBack);
+  const back = ofKind(await ownReports(context, timeoutMs), "member").find(isBack);
   if (back !== undefined) throw overtaken(`${memberText(back.handshake)}: a missing member is back`);
-  return await carryOut(tool, plan, overtaken);
+  return await carryOut(context, plan, overtaken);
 }
 
 /**
- * Sends the orders of a plan, and returns the new revision when all survivors serve.
+ * Makes the admin calls of a plan, and returns the new revision when all survivors serve.
  *
  * @param errorOf makes the error for a member that refuses, for example because it has changed since the plan.
  */
-export async function carryOut(tool: LifecycleTool, plan: RecoveryPlan, errorOf: typeof overtaken): Promise<number> {
-  const checkReply = (reply: OrderReply, { handshake }: Survivor): void => {
+export async function carryOut(
+  context: CommandContext,
+  plan: RecoveryPlan,
+  errorOf: typeof overtaken,
+): Promise<number> {
+  const checkReply = (reply: AdminResponse, { handshake }: Survivor): void => {
     if (reply.kind !== "done") throw errorOf(`${memberText(handshake)}: ${reply.why}`);
   };
   const { from, survivors, trusted, missing, dropped } = plan;
@@ -171,7 +175,7 @@ export async function carryOut(tool: LifecycleTool, plan: RecoveryPlan, errorOf:
     return { runId, lastTerm, lastIndex, from: from.handshake.id, missing: missing.map(({ id }) => id) };
   };
   for (const one of survivors.toSorted((a, b) => compareIds(a.handshake.id, b.handshake.id)))
-    checkReply(await order(tool, one.url, "hold", { ...seen(one), replaces: one.recoversFrom }), one);
+    checkReply(await callAdmin(context, one.url, "hold", { ...seen(one), replaces: one.recoversFrom }), one);
 
   const ids = survivors.map(({ handshake }) => handshake.id);
   const staying = from.members.flatMap(({ id }) => (missing.some((one) => one.id === id) ? [] : id));
@@ -182,26 +186,27 @@ export async function carryOut(tool: LifecycleTool, plan: RecoveryPlan, errorOf:
     survivors: ids,
     dropped,
   };
-  const reply = await order(tool, from.url, "recover", { ...seen(from), recovery });
+  const reply = await callAdmin(context, from.url, "recover", { ...seen(from), recovery });
   // The member may have closed its port before its answer.
   if (reply.kind !== "unknown") checkReply(reply, from);
-  const hasRecovered = (report: At): boolean =>
+  const hasRecovered = (report: ReportFromUrl): boolean =>
     report.kind === "member" && report.handshake.bootstrapIndex > from.handshake.lastIndex;
   const copies = trusted.filter((one) => one !== from);
   // The copies restart after `from`. Otherwise they could elect a leader that has not raised the revision.
-  const [source] = copies.length === 0 ? [] : await whenAll(tool, [from.url], hasRecovered, servingMs);
+  const [source] = copies.length === 0 ? [] : await whenAll(context, [from.url], hasRecovered, servingMs);
   if (source !== undefined && hasRecovered(source))
-    await Promise.all(copies.map((one) => order(tool, one.url, "recover", seen(one))));
+    await Promise.all(copies.map((one) => callAdmin(context, one.url, "recover", seen(one))));
 
   const voters = from.handshake.voters.filter(
     (id) => from.handshake.laterVoters.includes(id) && !from.handshake.isJoint,
   );
   const hasVote = ({ handshake, isPendingVoter }: Survivor): boolean =>
     handshake.voters.includes(handshake.id) || (!voters.includes(handshake.id) && !isPendingVoter);
-  const isBack = (one: At): boolean => one.kind === "member" && hasRecovered(one) && serves(one) && hasVote(one);
+  const isBack = (one: ReportFromUrl): boolean =>
+    one.kind === "member" && hasRecovered(one) && serves(one) && hasVote(one);
   const urls = survivors.map(({ url }) => url);
-  const reports = await whenAll(tool, urls, isBack, servingMs);
-  const late = survivors.filter((_one, at) => !isBack(reports[at] as At));
+  const reports = await whenAll(context, urls, isBack, servingMs);
+  const late = survivors.filter((_one, at) => !isBack(reports[at] as ReportFromUrl));
   if (late.length === 0) return Math.max(...ofKind(reports, "member").map(({ handshake }) => handshake.revision));
   throw new LifecycleError(
     `these members do not serve yet: ${late.map(({ handshake }) => memberText(handshake)).join(", ")}`,

@@ -5,7 +5,7 @@ import {
   done,
   type InitPlan,
   type MemberOptions,
-  type OrderReply,
+  type AdminResponse,
   type PeersPort,
   reach,
   type Reservation,
@@ -17,7 +17,7 @@ import type { StartPorts } from "./start-ports.ts";
 /** An init that was heard within this time still runs, so no other one replaces it. */
 const activeMs = 2000;
 
-const overtaken: OrderReply = { kind: "overtaken", why: "another quorate init is running" };
+const overtaken: AdminResponse = { kind: "overtaken", why: "another quorate init is running" };
 
 export class Reservations {
   reservation: Reservation | undefined;
@@ -44,7 +44,7 @@ export class Reservations {
   }
 
   /** Runs one change at a time. */
-  async #change(work: () => Promise<OrderReply>): Promise<OrderReply> {
+  async #change(work: () => Promise<AdminResponse>): Promise<AdminResponse> {
     if (this.#isChanging || this.isApplying) return overtaken;
     this.#isChanging = true;
     try {
@@ -58,7 +58,7 @@ export class Reservations {
   }
 
   /** @param replaces the reservation that the init has seen here, or 0. */
-  async accept(plan: InitPlan, replaces: bigint): Promise<OrderReply> {
+  async accept(plan: InitPlan, replaces: bigint): Promise<AdminResponse> {
     if (this.isActive || this.reservation?.isDecided === true || (this.reservation?.id ?? 0n) !== replaces)
       return overtaken;
     return await this.#change(async () => {
@@ -84,9 +84,9 @@ export class Reservations {
       : `the restore needs ${needed} bytes in ${dataDir}, but only ${free} are free`;
   }
 
-  async #checkReach({ initialMembers, spares }: InitPlan): Promise<OrderReply> {
-    const replies = [...initialMembers, ...spares].map(async ({ name, peerUrls, token }): Promise<OrderReply> => {
-      const { why, isLate } = await reach(this.#ports.machines, peerUrls, token);
+  async #checkReach({ initialMembers, spares }: InitPlan): Promise<AdminResponse> {
+    const replies = [...initialMembers, ...spares].map(async ({ name, peerUrls, token }): Promise<AdminResponse> => {
+      const { why, isLate } = await reach(this.#ports.rpc, peerUrls, token);
       if (why === "") return done;
       const text = `it cannot reach ${name} at ${why}; check --initial-advertise-peer-urls there, and the firewall`;
       // The command asks again after `overtaken`, up to its timeout.
@@ -106,7 +106,7 @@ export class Reservations {
   }
 
   /** Takes the next chunk of the backup. A chunk may arrive twice. */
-  async receive(chunk: Uint8Array): Promise<OrderReply> {
+  async receive(chunk: Uint8Array): Promise<AdminResponse> {
     const head = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
     const received = this.#received;
     if (received === undefined || chunk.length < chunkHeadBytes || head.getBigUint64(0) !== this.reservation?.id)
@@ -124,7 +124,7 @@ export class Reservations {
   }
 
   /** Makes the backup durable, if it is the one with this SHA-256. */
-  async seal(id: bigint, sha256: string): Promise<OrderReply> {
+  async seal(id: bigint, sha256: string): Promise<AdminResponse> {
     const reservation = this.reservation;
     const received = this.#received;
     if (reservation?.id !== id || received === undefined) return overtaken;
@@ -139,7 +139,7 @@ export class Reservations {
     });
   }
 
-  async decide(id: bigint): Promise<OrderReply> {
+  async decide(id: bigint): Promise<AdminResponse> {
     const { reservation } = this;
     if (reservation?.id !== id) return overtaken;
     if (reservation.isDecided) return done;

@@ -1,7 +1,7 @@
 /** Waits until a bootstrapped or recovered cluster serves. */
 import { sleepOn } from "@quorate/base";
-import { askReport, type At, isLed, type Report } from "@quorate/member";
-import type { LifecycleTool } from "./tool.ts";
+import { fetchReport, type ReportFromUrl, isLed, type Report } from "@quorate/member";
+import type { CommandContext } from "./command-context.ts";
 
 const pollMs = 100;
 
@@ -11,17 +11,17 @@ export const serves = (report: Report): boolean =>
 
 /** Asks each machine until `isDone` holds for it. @returns the last reports, also after the timeout. */
 export function whenAll(
-  { clock, machines }: LifecycleTool,
+  { clock, rpc }: CommandContext,
   urls: readonly string[],
-  isDone: (report: At) => boolean,
+  isDone: (report: ReportFromUrl) => boolean,
   timeoutMs: number,
-): Promise<At[]> {
+): Promise<ReportFromUrl[]> {
   const endMs = clock.nowMs() + timeoutMs;
   return Promise.all(
     urls.map(async (url) => {
       for (;;) {
         await sleepOn(clock, pollMs);
-        const report = await askReport(machines, url);
+        const report = await fetchReport(rpc, url);
         if (isDone(report) || clock.nowMs() >= endMs) return report;
       }
     }),

@@ -13,7 +13,7 @@ test.each([
   ["a waiting machine advertises an address", waiting([addresses[0]], addresses), false],
   ["a waiting machine advertises the name, but does not have all its addresses", waiting([name], addresses), false],
   ["a member has the name as its URL", listing("member", name), true],
-  ["a member of etcd has the name as its URL", listing("foreign", name), true],
+  ["a member of etcd has the name as its URL", listing("etcd", name), true],
   ["the members have addresses as their URLs", listing("member", addresses[0]), false],
 ])("whether a name with two addresses is one machine, if %s", (_, report, expected) => {
   expect(isNameOfOneMachine(report, name, addresses)).toBe(expected);

@@ -6,7 +6,7 @@
  * tell the two cases apart, so the machine that answers at the name is asked.
  */
 import { deadlinesFor } from "@quorate/base";
-import { askReport, Machines, type MemberPorts, type Report } from "@quorate/member";
+import { fetchReport, PeerRpcClient, type MemberPorts, type Report } from "@quorate/member";
 
 /** @param report the answer at `url`. @param addressUrls that URL with each address of its host. */
 export function isNameOfOneMachine(report: Report, url: string, addressUrls: readonly string[]): boolean {
@@ -18,8 +18,8 @@ export function isNameOfOneMachine(report: Report, url: string, addressUrls: rea
 
 /** Returns a function that asks the machine at a name. That function never rejects. */
 export function nameAsker(
-  ports: Pick<MemberPorts, "clock" | "directory">,
+  ports: Pick<MemberPorts, "clock" | "peerRpc">,
 ): (url: string, addressUrls: readonly string[]) => Promise<boolean> {
-  const machines = new Machines(ports, deadlinesFor({}));
-  return async (url, addressUrls) => isNameOfOneMachine(await askReport(machines, url), url, addressUrls);
+  const rpc = new PeerRpcClient(ports, deadlinesFor({}));
+  return async (url, addressUrls) => isNameOfOneMachine(await fetchReport(rpc, url), url, addressUrls);
 }

@@ -1,12 +1,12 @@
 /** What the steps of one start share. */
 import { deadlinesFor } from "@quorate/base";
-import { Machines, type MemberOptions, type MemberPorts } from "@quorate/member";
+import { PeerRpcClient, type MemberOptions, type MemberPorts } from "@quorate/member";
 
 export interface StartPorts extends MemberPorts {
-  readonly machines: Machines;
+  readonly rpc: PeerRpcClient;
 }
 
 export const startPortsOf = (options: MemberOptions, ports: MemberPorts): StartPorts => ({
   ...ports,
-  machines: new Machines(ports, deadlinesFor(options)),
+  rpc: new PeerRpcClient(ports, deadlinesFor(options)),
 });

@@ -3,7 +3,7 @@ import { shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MemberOptions } from "@quorate/member";
 import { witnessFilePath } from "@quorate/datadir";
-import type { Obstacle } from "./start-verdict.ts";
+import type { Obstacle } from "./start-decision.ts";
 
 export function obstacleText(options: MemberOptions, obstacle: Obstacle): string {
   if (obstacle.kind === "not-admitted") {

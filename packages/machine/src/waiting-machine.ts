@@ -1,7 +1,7 @@
 /** A machine that runs no member yet. It answers on its ports, and with `quorate start` it obeys `quorate init`. */
 import { hexId, sleepOn } from "@quorate/base";
 import {
-  type At,
+  type ReportFromUrl,
   callersMax,
   clusterOf,
   clustersIn,
@@ -12,12 +12,12 @@ import {
   type JoinerInfo,
   type LeaseAnswer,
   type MemberOptions,
-  type OrderReply,
+  type AdminResponse,
   type ParsedRequest,
   parseRequest,
   type PeersPort,
   reach,
-  survey,
+  discoverPeers,
   unreachableError,
   type WaitingHost,
   type WaitingReport,
@@ -25,7 +25,7 @@ import {
 import { fromJson, type RemoteMember, type RemovalMarker, toJson, whyNoQuarantine } from "@quorate/datadir";
 import { isAtOneOf } from "./belonging.ts";
 import { hasClusterVersion } from "./bootstrap.ts";
-import type { PeersFacts } from "./peers-verdict.ts";
+import type { PeersFacts } from "./peers-decision.ts";
 import { Reservations } from "./reservations.ts";
 import type { StartPorts } from "./start-ports.ts";
 
@@ -52,21 +52,21 @@ export class DirectoryChanged extends Error {
   }
 }
 
-const notQuorateStart: OrderReply = {
+const notQuorateStart: AdminResponse = {
   kind: "refused",
   why: "it does not run quorate start, and waits for an existing cluster",
 };
 
 /** Returns the peer URLs of the member that asks. */
-function callerUrlsIn(question: ParsedRequest | undefined): readonly string[] {
-  if (question?.kind === "handshake") return question.request.peerUrls;
-  return question?.kind === "report" ? (question.request.from ?? []) : [];
+function callerUrlsIn(parsed: ParsedRequest | undefined): readonly string[] {
+  if (parsed?.kind === "handshake") return parsed.request.peerUrls;
+  return parsed?.kind === "report" ? (parsed.request.from ?? []) : [];
 }
 
 export class WaitingMachine implements WaitingHost {
   reason = "It is asking its seed peers.";
   awaitsBootstrap = false;
-  /** Handles the orders of `quorate init`. Undefined unless the machine runs `quorate start`. */
+  /** Handles the admin calls of `quorate init`. Undefined unless the machine runs `quorate start`. */
   readonly reservations: Reservations | undefined;
   readonly directory: WatchedDirectory;
   readonly #options: MemberOptions;
@@ -124,7 +124,7 @@ export class WaitingMachine implements WaitingHost {
 
   /** @throws KvError if this machine does not reach its own peer URLs. */
   async checkItself(): Promise<void> {
-    const { why, isLate } = await reach(this.#ports.machines, this.#options.advertisePeerUrls, this.token);
+    const { why, isLate } = await reach(this.#ports.rpc, this.#options.advertisePeerUrls, this.token);
     if (why !== "") throw unreachableError([{ why: `This machine cannot reach ${why}`, isLate }]);
   }
 
@@ -147,12 +147,12 @@ export class WaitingMachine implements WaitingHost {
     });
   }
 
-  async #askSeedPeers(peers: PeersPort): Promise<At[]> {
+  async #askSeedPeers(peers: PeersPort): Promise<ReportFromUrl[]> {
     const listed = await peers.seedPeers();
     this.#seedPeers = listed.filter((url) => !this.#misleading.includes(url));
     const initialMembers = this.reservations?.reservation?.initialMembers.flatMap(({ peerUrls }) => peerUrls) ?? [];
     const urls = [...listed, ...this.#callers, ...initialMembers];
-    const reports = await survey(this.#ports.machines, urls, { joiner: this.joiner, trust: true });
+    const reports = await discoverPeers(this.#ports.rpc, urls, { joiner: this.joiner, trust: true });
     const ofOtherServices = reports.filter((one) =>
       isOfOtherService(this.#options.advertisePeerUrls, peers.hosts ?? [], one),
     );
@@ -206,27 +206,27 @@ export class WaitingMachine implements WaitingHost {
     };
   }
 
-  #obey(question: ParsedRequest | undefined): Promise<OrderReply> | OrderReply | undefined {
+  #obey(parsed: ParsedRequest | undefined): Promise<AdminResponse> | AdminResponse | undefined {
     const { reservations } = this;
-    if (reservations === undefined) return question?.kind === "reservation" ? notQuorateStart : undefined;
+    if (reservations === undefined) return parsed?.kind === "reservation" ? notQuorateStart : undefined;
     if (this.directory.condition !== "empty") return undefined;
-    if (question?.kind === "seal") return reservations.seal(question.request.id, question.request.sha256);
-    if (question?.kind === "bootstrap") return reservations.decide(question.request.id);
-    if (question?.kind !== "reservation") return undefined;
-    const { replaces, ...plan } = question.request;
+    if (parsed?.kind === "seal") return reservations.seal(parsed.request.id, parsed.request.sha256);
+    if (parsed?.kind === "bootstrap") return reservations.decide(parsed.request.id);
+    if (parsed?.kind !== "reservation") return undefined;
+    const { replaces, ...plan } = parsed.request;
     return reservations.accept(plan, replaces);
   }
 
   /**
-   * Obeys an order of `quorate init`, and answers any other request with the report, whose token identifies this
+   * Executes an admin call of `quorate init`, and answers any other request with the report, whose token identifies this
    * process.
    */
   async answer(body: string): Promise<string> {
     // For the caller, an answer without a report means that the machine is starting.
     if (this.directory.hasChanged()) return toJson({});
-    const question = parseRequest(body);
-    this.#callers = [...new Set([...this.#callers, ...callerUrlsIn(question)])].slice(-callersMax);
-    return toJson((await this.#obey(question)) ?? this.#report());
+    const parsed = parseRequest(body);
+    this.#callers = [...new Set([...this.#callers, ...callerUrlsIn(parsed)])].slice(-callersMax);
+    return toJson((await this.#obey(parsed)) ?? this.#report());
   }
 
   async receive(chunk: Uint8Array): Promise<LeaseAnswer> {

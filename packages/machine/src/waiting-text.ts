@@ -1,15 +1,15 @@
 /** Tells an operator what a machine with `quorate start` waits for. */
 import { podAt, shellCommand } from "@quorate/api";
 import { hexId } from "@quorate/base";
-import { type At, loopbackAdvice, type MemberOptions, ofKind, type SeenCluster } from "@quorate/member";
+import { type ReportFromUrl, loopbackAdvice, type MemberOptions, ofKind, type SeenCluster } from "@quorate/member";
 import { formerCluster } from "./belonging.ts";
-import { outdatedKeyText } from "./outdated-key.ts";
-import type { Need } from "./peers-verdict.ts";
+import { outdatedKeyText } from "./cluster-key-check.ts";
+import type { WaitReason } from "./peers-decision.ts";
 
 export const clustersText = (clusters: readonly SeenCluster[]): string =>
   clusters.map(({ clusterId, urls }) => `${hexId(clusterId)} at ${urls.join(", ")}`).join(", and ");
 
-export const silenceText = (reports: readonly At[]): string =>
+export const silenceText = (reports: readonly ReportFromUrl[]): string =>
   ofKind(reports, "silent")
     .map(({ url, why }) => `${url} (${why})`)
     .join(", ");
@@ -17,7 +17,7 @@ export const silenceText = (reports: readonly At[]): string =>
 export const formerClusterAdvice = (url: string): string =>
   `To join it, add a member to --peers on each machine that waits, such as ${url}. For another cluster, first stop that one, or correct its --peers.`;
 
-function noClusterText(peerUrls: readonly string[], reports: readonly At[]): string {
+function noClusterText(peerUrls: readonly string[], reports: readonly ReportFromUrl[]): string {
   const caller = formerCluster(peerUrls, reports);
   if (caller !== undefined)
     return `No seed peer knows a cluster, but one has this machine in its --peers. ${formerClusterAdvice(caller.url)}`;
@@ -26,7 +26,7 @@ function noClusterText(peerUrls: readonly string[], reports: readonly At[]): str
   return "No seed peer knows a cluster. If this machine has data on a volume, mount it. If its cluster runs elsewhere, add a member to --peers. If a member runs at a seed peer that does not answer, check its --initial-advertise-peer-urls. To bootstrap a new cluster, run `quorate init` once, with the same --peers.";
 }
 
-function needText(options: MemberOptions, need: Need, reports: readonly At[]): string {
+function needText(options: MemberOptions, need: WaitReason, reports: readonly ReportFromUrl[]): string {
   const { name, advertisePeerUrls } = options;
   const urls = advertisePeerUrls.join();
   switch (need.kind) {
@@ -56,7 +56,7 @@ function needText(options: MemberOptions, need: Need, reports: readonly At[]): s
   }
 }
 
-export function waitingText(options: MemberOptions, need: Need, reports: readonly At[]): string {
+export function waitingText(options: MemberOptions, need: WaitReason, reports: readonly ReportFromUrl[]): string {
   const silence = ["init", "quorum", "answer"].includes(need.kind) ? silenceText(reports) : "";
   return `${needText(options, need, reports)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
 }

@@ -11,9 +11,9 @@ import {
 import type { RawNode } from "@quorate/raft";
 import type { ClusterMembership } from "@quorate/state";
 import type { MemberObserver, RequestIds, Storage } from "@quorate/datadir";
-import { LeftUrls } from "./peer-rpc/left-urls.ts";
-import { Machines } from "./peer-rpc/machines.ts";
-import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink } from "./options.ts";
+import { CloneGuard } from "./peer-rpc/clone-guard.ts";
+import { PeerRpcClient } from "./peer-rpc/client.ts";
+import type { PeerRpcPort, MemberOptions, MemberPorts, PeerLink } from "./options.ts";
 import type { CoreContext } from "./core-context.ts";
 import { GuardedLink } from "./identity/handshake/guarded-link.ts";
 import { Identity, type IdentityListener } from "./identity/identity.ts";
@@ -45,9 +45,9 @@ export class RunningContext implements MemberContext {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  readonly directory: ClusterDirectory;
-  readonly machines: Machines;
-  readonly left: LeftUrls;
+  readonly peerRpc: PeerRpcPort;
+  readonly rpc: PeerRpcClient;
+  readonly cloneGuard: CloneGuard;
   readonly observer: MemberObserver | undefined;
   readonly link: PeerLink;
   readonly storage: Storage;
@@ -73,9 +73,9 @@ export class RunningContext implements MemberContext {
     this.clock = ports.clock;
     this.scheduler = ports.scheduler;
     this.logger = ports.logger;
-    this.directory = ports.directory;
-    this.left = new LeftUrls(storage, ports.peers !== undefined, fail);
-    this.machines = new Machines(ports, deadlinesFor(options), this.left, () => this.membership.list());
+    this.peerRpc = ports.peerRpc;
+    this.cloneGuard = new CloneGuard(storage, ports.peers !== undefined, fail);
+    this.rpc = new PeerRpcClient(ports, deadlinesFor(options), this.cloneGuard, () => this.membership.list());
     this.observer = ports.observer;
     const guarded = new GuardedLink(link);
     this.link = guarded;

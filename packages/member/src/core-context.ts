@@ -2,9 +2,9 @@ import type { Clock, ClusterId, Logger, MemberId, Scheduler, TaskGroup } from "@
 import type { RawNode } from "@quorate/raft";
 import type { ClusterMembership } from "@quorate/state";
 import type { MemberObserver, RequestIds, Storage } from "@quorate/datadir";
-import type { LeftUrls } from "./peer-rpc/left-urls.ts";
-import type { Machines } from "./peer-rpc/machines.ts";
-import type { ClusterDirectory, MemberOptions, PeerLink } from "./options.ts";
+import type { CloneGuard } from "./peer-rpc/clone-guard.ts";
+import type { PeerRpcClient } from "./peer-rpc/client.ts";
+import type { PeerRpcPort, MemberOptions, PeerLink } from "./options.ts";
 
 /** The `MemberContext` without the identity. The identity is created from this. */
 export interface CoreContext {
@@ -14,9 +14,9 @@ export interface CoreContext {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  readonly directory: ClusterDirectory;
-  readonly machines: Machines;
-  readonly left: LeftUrls;
+  readonly peerRpc: PeerRpcPort;
+  readonly rpc: PeerRpcClient;
+  readonly cloneGuard: CloneGuard;
   readonly observer: MemberObserver | undefined;
   readonly link: PeerLink;
   readonly storage: Storage;

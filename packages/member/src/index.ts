@@ -15,7 +15,7 @@ export { Member } from "./member.ts";
 export type { ChangeCaller } from "./membership/3-proposal/change-queue.ts";
 export { drainLimitMs } from "./membership/3-proposal/removal-notice.ts";
 export type {
-  ClusterDirectory,
+  PeerRpcPort,
   IdentityAnswer,
   Joiner,
   KeyTrust,
@@ -46,14 +46,14 @@ export {
   type Reservation,
   reservationSchema,
 } from "./peer-rpc/init-plan.ts";
-export { Machines } from "./peer-rpc/machines.ts";
-export { done, type OrderReply } from "./peer-rpc/orders.ts";
+export { PeerRpcClient } from "./peer-rpc/client.ts";
+export { done, type AdminResponse } from "./peer-rpc/admin.ts";
 export { isOfOtherService } from "./peer-rpc/other-pods.ts";
-export { type OrderKind, type ParsedRequest, parseRequest, type RequestOf } from "./peer-rpc/questions.ts";
+export { type AdminMethod, type ParsedRequest, parseRequest, type RequestOf } from "./peer-rpc/methods.ts";
 export { isUnlistedLoopback, loopbackAdvice, reach, unreachableError } from "./peer-rpc/reach.ts";
 export type { JoinDecision, JoinerInfo, JoinerStatus } from "./peer-rpc/rejoin-messages.ts";
 export {
-  type At,
+  type ReportFromUrl,
   callersMax,
   clustersIn,
   type DivergedMember,
@@ -65,7 +65,7 @@ export {
   type SeenCluster,
   type WaitingReport,
 } from "./peer-rpc/reports.ts";
-export { askReport, survey } from "./peer-rpc/survey.ts";
+export { fetchReport, discoverPeers } from "./peer-rpc/peer-discovery.ts";
 export { type Author, newAuthor, type Proposer } from "./requests/author.ts";
 export { patientCaller } from "./requests/caller.ts";
 export type { Waiter } from "./requests/pending-proposals.ts";

@@ -1,4 +1,4 @@
-import type { Wait } from "@quorate/base";
+import type { RpcTimeout } from "@quorate/base";
 import { compareMinor, parseVersion, reportedVersion, type SemanticVersion } from "@quorate/state";
 import type { MemberContext } from "./context.ts";
 
@@ -7,13 +7,13 @@ const firstWithV3Requests: SemanticVersion = { major: 3, minor: 5, patch: 0 };
 
 /** Returns the versions that the members report. A member that does not answer has the version undefined. */
 export async function memberVersions(
-  { localId, options, machines, membership }: MemberContext,
-  wait?: Wait,
+  { localId, options, rpc, membership }: MemberContext,
+  wait?: RpcTimeout,
 ): Promise<(SemanticVersion | undefined)[]> {
   return await Promise.all(
     membership.list().map(async ({ id, peerUrls }) => {
       if (id === localId) return parseVersion(reportedVersion(options.serverVersion, membership.clusterVersion));
-      const versions = await machines.versions(peerUrls, wait);
+      const versions = await rpc.versions(peerUrls, wait);
       return versions.kind === "answer" ? parseVersion(versions.value.server) : undefined;
     }),
   );

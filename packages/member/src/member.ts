@@ -18,11 +18,11 @@ import type { Message, MessageChannel, RaftStatus } from "@quorate/raft";
 import { encodeMemberJson, type ApplyResult, reportedVersion, type Requester, type StateMachine } from "@quorate/state";
 import { WatchHub } from "@quorate/watch";
 import { isPendingVoter, isSpareWith, listedForPeers, type Storage } from "@quorate/datadir";
-import type { LeftUrls } from "./peer-rpc/left-urls.ts";
+import type { CloneGuard } from "./peer-rpc/clone-guard.ts";
 import type { MemberOptions, MemberPorts, PeerCaller, PeerLink } from "./options.ts";
 import { shutdownLimits } from "./controllers/policy/shutdown-limits.ts";
 import type { ApplyListener } from "./applying/applier.ts";
-import type { ElectionPause } from "./elections/election-pause.ts";
+import type { ElectionTracker } from "./elections/election-tracker.ts";
 import type { Leadership } from "./elections/leadership.ts";
 import type { Identity } from "./identity/identity.ts";
 import type { LeaseRequests } from "./leases/lease-requests.ts";
@@ -66,9 +66,9 @@ export class Member {
   /** Knows the disks and timelines of the members. */
   readonly identity: Identity;
   /** The stored URLs that this member must not call. */
-  readonly left: Pick<LeftUrls, "bars">;
+  readonly cloneGuard: Pick<CloneGuard, "blocks">;
   readonly leadership: Leadership;
-  readonly election: Pick<ElectionPause, "isRunning" | "whenOver">;
+  readonly election: Pick<ElectionTracker, "isRunning" | "whenOver">;
   readonly isolation: Pick<Isolation, "state" | "ledMs" | "listener">;
   readonly otherQuorum: OtherQuorum;
   /** Revokes and renews leases while this member is the leader. */
@@ -137,7 +137,7 @@ export class Member {
     this.links = parts.readiness.links;
     this.otherQuorum = new OtherQuorum(parts.context);
     this.identity = parts.context.identity;
-    this.left = parts.context.left;
+    this.cloneGuard = parts.context.cloneGuard;
     this.publisher = parts.publisher;
     this.features = parts.requests.features;
     this.leadership = parts.leadership;
@@ -227,13 +227,13 @@ export class Member {
   async whenReady(): Promise<void> {
     await this.publisher.whenPublished();
     await this.#parts.promoter.whenNotPending();
-    await this.#parts.voteWait.beforeReady();
+    await this.#parts.voteTransfer.beforeReady();
   }
 
   /** Call this before `stop`. Gives the vote of this member to a spare, and its leadership to a voter, if it can. */
   async transferVoteAndLeadership(): Promise<void> {
     const endMs = this.clock.nowMs() + shutdownLimits.graceMs;
-    await this.#parts.voteWait.beforeStop();
+    await this.#parts.voteTransfer.beforeStop();
     await this.leadership.transferBeforeStop(Math.max(endMs, this.clock.nowMs() + shutdownLimits.transferMs));
   }
 
@@ -326,7 +326,7 @@ export class Member {
       changes.proposeNext();
       this.#parts.readiness.onTick();
       this.#parts.promoter.onTick();
-      this.#parts.replacement.onTick();
+      this.#parts.rejoinHandler.onTick();
       this.#parts.driver.advance();
       this.#parts.policy.onTick();
       this.#parts.addressChange.onTick(this.publisher.isPublished);
@@ -434,7 +434,7 @@ export class Member {
 
   /** Returns how far a member that lags has caught up. Only the leader knows it. */
   transferTo(id: MemberId): Transfer | undefined {
-    return this.#parts.snapshots.transfers.reportOn(id);
+    return this.#parts.snapshots.catchUps.reportOn(id);
   }
 
   /** The body of `GET /members`. */

@@ -1,4 +1,4 @@
-import type { Asked, ClusterId, MemberId } from "@quorate/base";
+import type { RpcResult, ClusterId, MemberId } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import type {
   DroppedLog,
@@ -76,7 +76,7 @@ export interface RecoverySettings {
 
 /** The interfaces through which a member uses the outside world. */
 export interface MemberPorts extends StoragePorts {
-  readonly directory: ClusterDirectory;
+  readonly peerRpc: PeerRpcPort;
   readonly joiner?: Joiner;
   readonly peers?: PeersPort;
   /** Opens the ports of a machine that runs no member yet. */
@@ -173,13 +173,13 @@ export interface RemoteVersions {
 }
 
 /**
- * Sends requests to the peer URLs of members, outside the Raft streams. Methods with the result `Asked` never reject. Call
- * them through `Machines`, which chooses their deadlines.
+ * Sends requests to the peer URLs of members, outside the Raft streams. Methods with the result `RpcResult` never reject. Call
+ * them through `PeerRpcClient`, which chooses their deadlines.
  */
-export interface ClusterDirectory {
+export interface PeerRpcPort {
   /** Returns the first usable response from any of `urls`. */
-  members(urls: readonly string[], timeoutMs: number): Promise<Asked<RemoteCluster>>;
-  versions(urls: readonly string[], timeoutMs: number): Promise<Asked<RemoteVersions>>;
+  members(urls: readonly string[], timeoutMs: number): Promise<RpcResult<RemoteCluster>>;
+  versions(urls: readonly string[], timeoutMs: number): Promise<RpcResult<RemoteVersions>>;
   /** Tells whether two lists of URLs mean the same addresses. Resolves host names if the texts differ. */
   sameUrls(a: readonly string[], b: readonly string[]): Promise<SameUrls>;
   /** Tells whether a server runs at one of `urls` as this member of this cluster. It uses new connections. */
@@ -187,7 +187,7 @@ export interface ClusterDirectory {
     urls: readonly string[],
     who: { readonly clusterId: ClusterId; readonly memberId: MemberId },
     timeoutMs: number,
-  ): Promise<Asked<boolean>>;
+  ): Promise<RpcResult<boolean>>;
   /** Asks the leader at `urls` to promote a learner. */
   promote(urls: readonly string[], id: MemberId, timeoutMs: number, token?: string): Promise<PromoteAnswer>;
   /**
@@ -208,8 +208,8 @@ export interface ClusterDirectory {
 
 export type ConnectionUse = "kept" | "new";
 
-/** The response at `/quorate/identity`. etcd has the status 404 there, and the previous release 400 for a later question. */
-export type IdentityAnswer = Asked<{ readonly status: number; readonly body: string }>;
+/** The response at `/quorate/identity`. etcd has the status 404 there, and the previous release 400 for a later method. */
+export type IdentityAnswer = RpcResult<{ readonly status: number; readonly body: string }>;
 
 /** The leader's response about a lease: status 200 with a protobuf message, or an HTTP error with a text. */
 export interface LeaseAnswer {

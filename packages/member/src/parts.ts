@@ -12,28 +12,28 @@ import { ClusterVersionMonitor } from "./controllers/versions/cluster-version-mo
 import { DowngradeMonitor } from "./controllers/versions/downgrade-monitor.ts";
 import { RunningContext } from "./context.ts";
 import { EarlyElection } from "./elections/early-election.ts";
-import { ElectionPause } from "./elections/election-pause.ts";
+import { ElectionTracker } from "./elections/election-tracker.ts";
 import { FirstElection } from "./elections/first-election.ts";
-import { Replacement } from "./controllers/joining/replacement.ts";
+import { RejoinHandler } from "./controllers/joining/rejoin-handler.ts";
 import type { SelfStop } from "./stop-reason.ts";
 import { LeaderMonitor } from "./elections/leader-monitor.ts";
 import { Leadership } from "./elections/leadership.ts";
 import { LeaseRequests } from "./leases/lease-requests.ts";
 import { Lessor } from "./leases/lessor.ts";
 import { SeedPeerWatch } from "./controllers/seed-peers/seed-peer-watch.ts";
-import { RecoveryOrders } from "./controllers/recovery/recovery-orders.ts";
+import { RecoveryHandler } from "./controllers/recovery/recovery-handler.ts";
 import { WalWriter } from "./applying/wal-writer.ts";
 import { Loop, type LoopParts } from "./loop/loop.ts";
-import { Decisions } from "./controllers/operations/decisions.ts";
+import { OperationRequestHandler } from "./controllers/operations/request-handler.ts";
 import { OperationDriver } from "./controllers/operations/driver.ts";
 import { LeaderLog } from "./controllers/operations/leader-log.ts";
 import { MemberOperations } from "./controllers/operations/operations.ts";
 import type { MemberOptions, MemberPorts, PeerLink } from "./options.ts";
-import { ExtensionStateKeeper } from "./controllers/publishing/extension-state-keeper.ts";
+import { ExtensionStateController } from "./controllers/publishing/extension-state-controller.ts";
 import { PeerUpdater } from "./membership/4-effect/peer-updater.ts";
 import { ClusterSettings } from "./controllers/policy/cluster-settings.ts";
 import { Policy } from "./controllers/policy/policy.ts";
-import { VoteWait } from "./controllers/policy/vote-wait.ts";
+import { VoteTransfer } from "./controllers/policy/vote-transfer.ts";
 import { Isolation } from "./requests/isolation.ts";
 import { ProposalErrors } from "./requests/proposal-errors.ts";
 import { raftEventLogger } from "./elections/raft-events.ts";
@@ -43,7 +43,7 @@ import { Requests } from "./requests/requests.ts";
 import { SelfRemoval, type SelfRemovalListener } from "./membership/4-effect/self-removal.ts";
 import { VoterPromoter } from "./membership/1-request/voter-promoter.ts";
 import { Snapshots } from "./snapshots/snapshots.ts";
-import { SpaceKeeper } from "./controllers/space/space-keeper.ts";
+import { SpaceController } from "./controllers/space/space-controller.ts";
 
 /** Callbacks of the parts to their member. */
 export interface PartsListener extends SelfRemovalListener {
@@ -64,27 +64,27 @@ export class MemberParts implements LoopParts {
   readonly driver: OperationDriver;
   readonly operations: MemberOperations;
   readonly policy: Policy;
-  readonly voteWait: VoteWait;
+  readonly voteTransfer: VoteTransfer;
   readonly settings: ClusterSettings;
   readonly addressChange: AddressChange;
   /** Compares the command line with the cluster. */
   readonly commandLine: FlagComparison | SeedPeerWatch;
-  readonly recovery: RecoveryOrders;
-  readonly replacement: Replacement;
+  readonly recovery: RecoveryHandler;
+  readonly rejoinHandler: RejoinHandler;
   readonly blocked: BlockedMachines;
   readonly applier: Applier;
   readonly snapshots: Snapshots;
-  readonly space: SpaceKeeper;
+  readonly space: SpaceController;
   readonly leaders: LeaderMonitor;
   readonly leadership: Leadership;
   readonly earlyElection: EarlyElection;
-  readonly election: ElectionPause;
+  readonly election: ElectionTracker;
   readonly isolation: Isolation;
   readonly firstElection: FirstElection;
   readonly lessor: Lessor;
   readonly leases: LeaseRequests;
   readonly peers: PeerUpdater;
-  readonly extensionState: ExtensionStateKeeper;
+  readonly extensionState: ExtensionStateController;
   readonly publisher: AttributePublisher;
   readonly clusterVersion: ClusterVersionMonitor;
   readonly downgrade: DowngradeMonitor;
@@ -96,7 +96,7 @@ export class MemberParts implements LoopParts {
     const config = raftConfig(options, storage.memberId, ports, {
       onEvent: raftEventLogger(storage.memberId, ports),
       snapshot: (to) => this.snapshots.forFollower(to),
-      storedEntries: (to, first) => this.snapshots.transfers.storedEntries(to, first),
+      storedEntries: (to, first) => this.snapshots.catchUps.storedEntries(to, first),
       allowsVote: (term, lastIndex, lastTerm) => this.context.identity.allowsVote(term, lastIndex, lastTerm),
     });
     const context = new RunningContext(
@@ -120,28 +120,33 @@ export class MemberParts implements LoopParts {
       },
     );
     this.context = context;
-    this.readiness = new Readiness(context, (id) => this.snapshots.transfers.reportOn(id));
+    this.readiness = new Readiness(context, (id) => this.snapshots.catchUps.reportOn(id));
     this.leadership = new Leadership(context, (id) => this.readiness.isHealthy(id));
     this.leaders = new LeaderMonitor(context);
     this.requests = new Requests(context, new ProposalErrors(context, this.leaders), () => this.applier.applied);
     this.changes = new ChangeQueue(context);
     const changeParts = { queue: this.changes, requests: this.requests, leadership: this.leadership };
     this.changeRequests = new MembershipChanges(context, changeParts, this.readiness);
-    this.replacement = new Replacement(context, this.changeRequests, this.requests, this.leadership);
+    this.rejoinHandler = new RejoinHandler(context, this.changeRequests, this.requests, this.leadership);
     this.blocked = new BlockedMachines(ports.clock);
     this.promoter = new VoterPromoter(context, this.changeRequests, this.readiness);
     this.applier = new Applier(context, this);
     this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);
     const log = new LeaderLog(context, this.applier, this.requests);
     this.driver = new OperationDriver(context, log, this.readiness, this.leadership);
-    const { driver, leadership, readiness, replacement, snapshots } = this;
-    const decisions = new Decisions(context, { driver, log, readiness, transfers: snapshots.transfers });
-    this.operations = new MemberOperations(context, { driver, log, decisions, leadership }, this.requests);
-    this.policy = new Policy(context, { driver, readiness, decisions, replacement, requests: this.requests });
-    this.voteWait = new VoteWait(context, this.policy);
+    const { driver, leadership, readiness, rejoinHandler, snapshots } = this;
+    const requestHandler = new OperationRequestHandler(context, {
+      driver,
+      log,
+      readiness,
+      catchUps: snapshots.catchUps,
+    });
+    this.operations = new MemberOperations(context, { driver, log, requestHandler, leadership }, this.requests);
+    this.policy = new Policy(context, { driver, readiness, requestHandler, rejoinHandler, requests: this.requests });
+    this.voteTransfer = new VoteTransfer(context, this.policy);
     this.settings = new ClusterSettings(context, this.requests, this.leadership);
     this.earlyElection = new EarlyElection(context);
-    this.election = new ElectionPause(context);
+    this.election = new ElectionTracker(context);
     this.isolation = new Isolation(context, this.election, this.requests);
     this.firstElection = new FirstElection(
       context,
@@ -152,7 +157,7 @@ export class MemberParts implements LoopParts {
       },
       this.earlyElection,
     );
-    this.space = new SpaceKeeper(context, ports, this.requests);
+    this.space = new SpaceController(context, ports, this.requests);
     this.lessor = new Lessor(context, this.requests);
     this.leases = new LeaseRequests(context, this.lessor, this.requests, this.leadership, this.isolation);
     this.peers = new PeerUpdater(context);
@@ -162,8 +167,8 @@ export class MemberParts implements LoopParts {
       ports.peers === undefined
         ? new FlagComparison(context)
         : new SeedPeerWatch(context, ports.peers, this.addressChange, onStop);
-    this.recovery = new RecoveryOrders(context, this.requests, onStop);
-    this.extensionState = new ExtensionStateKeeper(context, this.requests);
+    this.recovery = new RecoveryHandler(context, this.requests, onStop);
+    this.extensionState = new ExtensionStateController(context, this.requests);
     this.publisher = new AttributePublisher(
       context,
       this.requests,

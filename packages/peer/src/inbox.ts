@@ -1,4 +1,4 @@
-import { hexId, errorText, RepeatFilter } from "@quorate/base";
+import { hexId, errorText, LogThrottle } from "@quorate/base";
 import { type Message, MessageType } from "@quorate/raft";
 import { inBackground, rethrowBug } from "./bugs.ts";
 import type { PeerContext } from "./context.ts";
@@ -21,11 +21,11 @@ export type InboxContext = Pick<PeerContext, "host" | "peerId" | "logger" | "clo
 export class Inbox {
   readonly #peer: InboxContext;
   readonly #waiting: { proposals: number; others: number } = { proposals: 0, others: 0 };
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
 
   constructor(peer: InboxContext) {
     this.#peer = peer;
-    this.#repeats = new RepeatFilter(() => peer.clock.nowMs(), logEveryMs);
+    this.#logThrottle = new LogThrottle(() => peer.clock.nowMs(), logEveryMs);
   }
 
   deliver(message: Message, runId?: string): void {
@@ -65,7 +65,7 @@ export class Inbox {
   }
 
   #warn(text: string, message: Message, error?: string): void {
-    if (!this.#repeats.passes("")) return;
+    if (!this.#logThrottle.passes("")) return;
     const { host, logger } = this.#peer;
     logger.log("warn", text, {
       "message-type": message.type,

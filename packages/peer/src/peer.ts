@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import { hexId, RepeatFilter } from "@quorate/base";
+import { hexId, LogThrottle } from "@quorate/base";
 import { type Message, MessageType } from "@quorate/raft";
 import type { PeerContext, StreamKind } from "./context.ts";
 import { Inbox } from "./inbox.ts";
@@ -18,7 +18,7 @@ export class Peer {
   readonly #readers: readonly StreamReader[];
   readonly #pipeline: Pipeline;
   readonly #snapshots: SnapshotSender;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
 
   constructor(context: PeerContext) {
     const inbox = new Inbox(context);
@@ -27,7 +27,7 @@ export class Peer {
     this.#readers = [new StreamReader(context, "message", inbox), new StreamReader(context, "msgapp", inbox)];
     this.#pipeline = new Pipeline(context);
     this.#snapshots = new SnapshotSender(context);
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs(), logEveryMs);
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs(), logEveryMs);
     context.activity.onReached = () => this.#redialNow();
   }
 
@@ -85,7 +85,7 @@ export class Peer {
   #dropped(message: Message): void {
     const { host, peerId, logger } = this.context;
     host.reportUnreachable(peerId);
-    if (!this.#repeats.passes("")) return;
+    if (!this.#logThrottle.passes("")) return;
     logger.log("warn", "dropped internal Raft message since sending buffer is full", {
       "message-type": message.type,
       "local-member-id": hexId(host.memberId),

@@ -1,6 +1,6 @@
 import { encodeStatusDetails, isOwnClient, KvError, refusalDetails, Status } from "@quorate/api";
 import type {
-  Answers,
+  ResponseLimiter,
   Call,
   CallServer,
   Clock,
@@ -29,7 +29,7 @@ export interface ProxyContext extends FailContext {
   readonly memory: ProxyMemorySizes;
   readonly pool: MemoryPool;
   /** Limits the memory for responses. */
-  answers(): Answers;
+  answers(): ResponseLimiter;
 }
 
 /** Where the proxy registers its handlers. It admits all calls, because the cluster checks them. */

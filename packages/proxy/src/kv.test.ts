@@ -24,7 +24,7 @@ import {
 import { emptyBytes, utf8Decode, utf8Encode as bytes } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { FakeCall } from "@quorate/client/testing";
-import { type AnswerMemory, type GrpcServer, Metadata, type ServerCall } from "@quorate/grpc";
+import { type GrpcResponseLimiter, type GrpcServer, Metadata, type ServerCall } from "@quorate/grpc";
 import { describe, expect, test } from "vitest";
 import { proxyRoutes } from "./context.ts";
 import { respond } from "./forward.ts";
@@ -143,7 +143,7 @@ test("a long response counts as unread while a proxy with a namespace converts i
   const kvs = Array.from({ length: 10_000 }, () => pair);
   const response = encodeRangeResponse({ kvs, count: kvs.length });
   const context = contextFor({ unary: () => undefined }, { namespace: "app/" });
-  const memory = context.answers() as AnswerMemory;
+  const memory = context.answers() as GrpcResponseLimiter;
   const counted: number[] = [];
   const convert = async (answer: Uint8Array): Promise<Uint8Array[]> => {
     await Promise.resolve();

@@ -62,11 +62,11 @@ class Revocations {
     // etcd has no revocations.
     if (!outcome.ok) return outcome.status === Status.unimplemented;
     if (this.#trust.learn(decodeClientTrustResponse(outcome.message)))
-      scheduler.clients.each([...this.#open], (connection) => this.#review(connection));
+      scheduler.clients.each([...this.#open], (connection) => this.#reconcile(connection));
     return true;
   }
 
-  #review({ socket, certificate }: SecureConnection): void {
+  #reconcile({ socket, certificate }: SecureConnection): void {
     const error = this.#trust.refusalOf(certificate);
     if (error === undefined) return;
     this.#context.logger.log("warn", "closed the connection of a client", {

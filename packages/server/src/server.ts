@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Disk, hexId, LogLimit, type MemberId, type TaskGroup } from "@quorate/base";
-import type { KeyWait } from "@quorate/machine";
+import type { ClusterKeyCheck } from "@quorate/machine";
 import { Member, type MemberPorts, type MemberStopReason, shutdownLimits } from "@quorate/member";
 import { whyNoQuarantine } from "@quorate/datadir";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
@@ -63,7 +63,7 @@ export class QuorateServer {
   readonly #access: PortAccess;
   readonly #status: StatusMonitor;
   readonly #slowness: SlownessMeter;
-  readonly #keyWait: KeyWait;
+  readonly #clusterKeyCheck: ClusterKeyCheck;
   readonly #lateCheck: ServerParts["lateCheck"];
   readonly #users: Users;
   readonly #gateway: JsonGateway | undefined;
@@ -80,7 +80,20 @@ export class QuorateServer {
   private constructor(
     config: ServerConfig,
     logger: ZapLogger,
-    { options, ports, storage, tls, access, dial, metrics, slowness, jwt, overrides, keyWait, lateCheck }: ServerParts,
+    {
+      options,
+      ports,
+      storage,
+      tls,
+      access,
+      dial,
+      metrics,
+      slowness,
+      jwt,
+      overrides,
+      clusterKeyCheck,
+      lateCheck,
+    }: ServerParts,
     onStop: (reason: MemberStopReason) => void,
   ) {
     this.config = config;
@@ -88,7 +101,7 @@ export class QuorateServer {
     this.#metrics = metrics;
     this.#slowness = slowness;
     this.#access = access;
-    this.#keyWait = keyWait;
+    this.#clusterKeyCheck = clusterKeyCheck;
     this.#lateCheck = lateCheck;
     this.#audit = overrides.audit;
     const host = new MemberPeerHost({
@@ -141,7 +154,7 @@ export class QuorateServer {
       checkConnection: (url, timeoutMs) => checkConnection(url, dial, timeoutMs),
       diskState: () => detector.state,
       slowness: () => slowness.current,
-      outdatedKey: () => keyWait.reason,
+      outdatedKey: () => clusterKeyCheck.reason,
     });
     const stalls = new StallHandler(this.member, {
       detector,
@@ -239,7 +252,7 @@ export class QuorateServer {
       refusals,
       ring,
       certificates: this.#certificates.clients,
-      keyWait: this.#keyWait,
+      clusterKeyCheck: this.#clusterKeyCheck,
       fileLoss: this.#fileLoss,
       onWrite,
       audit,
@@ -328,7 +341,7 @@ export class QuorateServer {
         this.#status.refresh();
         this.#listeners.openForStatus().catch(reject);
       });
-      Promise.all([this.member.whenReady(), this.#keyWait.whenCurrent(isOver)])
+      Promise.all([this.member.whenReady(), this.#clusterKeyCheck.whenCurrent(isOver)])
         .finally(() => timer.cancel())
         .then(resolve, reject);
     });
@@ -353,7 +366,7 @@ export class QuorateServer {
   }
 
   #whyNotReady(): string | undefined {
-    const reason = this.#keyWait.reason ?? this.#drain.refusal;
+    const reason = this.#clusterKeyCheck.reason ?? this.#drain.refusal;
     if (reason !== undefined) return reason;
     const { fence } = this.member.identity;
     return this.#listeners.isServing && fence === undefined

@@ -66,24 +66,24 @@ export class Machines {
 
   /** Starts m1, m2 and m3 with etcd's flags, and waits until they are healthy. */
   static async start(scope: Scope): Promise<Machines> {
-    const machines = new Machines(scope, await freePorts(2));
-    for (const name of names) await machines.#boot(name, documentedSettings("etcd-flags.md"));
-    await machines.healthy();
-    return machines;
+    const rpc = new Machines(scope, await freePorts(2));
+    for (const name of names) await rpc.#boot(name, documentedSettings("etcd-flags.md"));
+    await rpc.healthy();
+    return rpc;
   }
 
   /** Does the same with `quorate start`, as docs/systemd.md says. @param program `quorate` of another release. */
   static async found(scope: Scope, electionMs = 500, program?: string): Promise<Machines> {
-    const machines = new Machines(scope, await freePorts(2));
-    machines.#electionMs = electionMs;
-    if (program !== undefined) for (const name of names) machines.programs.set(name, program);
+    const rpc = new Machines(scope, await freePorts(2));
+    rpc.#electionMs = electionMs;
+    if (program !== undefined) for (const name of names) rpc.programs.set(name, program);
     const run = (block = ""): Promise<string> =>
-      machines.run(program === undefined ? block : block.replaceAll(/^quorate\w*/gm, `${dirname(program)}/$&.mjs`));
+      rpc.run(program === undefined ? block : block.replaceAll(/^quorate\w*/gm, `${dirname(program)}/$&.mjs`));
     await run(blocksOf("security.md")[0]);
-    for (const name of names) await machines.add(name);
-    for (const name of names) await machines.process(name).waitForOutput(/waits for its cluster/, 60_000);
+    for (const name of names) await rpc.add(name);
+    for (const name of names) await rpc.process(name).waitForOutput(/waits for its cluster/, 60_000);
     await run(blocksOf("systemd.md", "Bootstrap the cluster")[0]);
-    return machines;
+    return rpc;
   }
 
   /** Starts a machine with `quorate start`. It needs its URLs, because it has the addresses of all machines here. */

@@ -1,13 +1,13 @@
 /** A remedy in one sentence, for logs, refusals and the status. Doctor prints it as steps. */
 import type { MemberHealth } from "../gen/quorate.gen.ts";
-import type { Holder } from "./holder.ts";
+import type { DataCopy } from "./data-copy.ts";
 import { recoverCommand, usesQuorateStart } from "./machine.ts";
 import { forceFlags } from "./printer.ts";
 import { type Remedy, remedyFor } from "./remedy.ts";
 import { statusHolders } from "./status-holders.ts";
 
 /** Returns what to do if no missing voter comes back. */
-export const withoutMissing = <One extends Holder>(
+export const withoutMissing = <One extends DataCopy>(
   remedy: Remedy<One>,
 ): Exclude<Remedy<One>, { kind: "bring-back" }> => (remedy.kind === "bring-back" ? remedy.otherwise : remedy);
 
@@ -22,7 +22,7 @@ export const isRecoverable = (remedy: Remedy): boolean =>
  * @param recover the command line of `quorate recover`, if the running members support it.
  * @param isStart the members run `quorate start`, which refuses a forced start.
  */
-export function lastResortText<One extends Holder>(
+export function lastResortText<One extends DataCopy>(
   remedy: Remedy<One>,
   nameOf: (holder: One) => string,
   { recover, isStart }: { readonly recover?: string | undefined; readonly isStart?: boolean } = {},

@@ -16,10 +16,10 @@
  */
 import { compareIds, invariant, type MemberId } from "@quorate/base";
 import { quorumOf } from "../tolerance.ts";
-import { compareLogs, type Holder, ranked } from "./holder.ts";
+import { compareLogs, type DataCopy, ranked } from "./data-copy.ts";
 
 /** The directories in `replace` are moved away and kept. Their machines return as new members when the cluster serves. */
-export type Remedy<One extends Holder = Holder> =
+export type Remedy<One extends DataCopy = DataCopy> =
   | { readonly kind: "start"; readonly start: readonly One[]; readonly replace: readonly One[] }
   /** `needed` of the `missing` voters end the outage without a loss. `otherwise` loses the writes that only they have. */
   | {
@@ -32,7 +32,7 @@ export type Remedy<One extends Holder = Holder> =
   /** Only the operator knows which writes to quarantine. Each timeline has the holders of the others in `replace`. */
   | { readonly kind: "choose"; readonly timelines: readonly TimelineRemedy<One>[] };
 
-export type LastResort<One extends Holder = Holder> =
+export type LastResort<One extends DataCopy = DataCopy> =
   /** `trust` starts once with `--trust-copy`, and `start` as usual. */
   | {
       readonly kind: "trust-copy";
@@ -46,32 +46,36 @@ export type LastResort<One extends Holder = Holder> =
   | { readonly kind: "rebuild"; readonly from: One }
   | { readonly kind: "restore-backup" };
 
-export interface TimelineRemedy<One extends Holder = Holder> {
+export interface TimelineRemedy<One extends DataCopy = DataCopy> {
   /** The newest log is first. */
   readonly holders: readonly One[];
   readonly remedy: Remedy<One>;
 }
 
-const has = (holders: readonly Holder[], id: MemberId): boolean => holders.some((one) => one.id === id);
-const votersOf = ({ voters }: Holder): MemberId[] => [...new Set(voters.flat())].sort(compareIds);
-const lists = (ids: readonly MemberId[], { id }: Holder): boolean => id !== undefined && ids.includes(id);
+const has = (holders: readonly DataCopy[], id: MemberId): boolean => holders.some((one) => one.id === id);
+const votersOf = ({ voters }: DataCopy): MemberId[] => [...new Set(voters.flat())].sort(compareIds);
+const lists = (ids: readonly MemberId[], { id }: DataCopy): boolean => id !== undefined && ids.includes(id);
 
 /** Returns how many votes `voting` lacks for a quorum among the voters of `best`. */
-const lackingVotes = (best: Holder, voting: readonly Holder[]): number =>
+const lackingVotes = (best: DataCopy, voting: readonly DataCopy[]): number =>
   Math.max(0, ...best.voters.map((ids) => quorumOf(ids.length) - ids.filter((id) => has(voting, id)).length));
 
 /** Tells whether the member could elect a leader together with members that `best` does not count on. */
-const hasOtherVoters = (one: Holder, best: Holder): boolean => votersOf(one).join() !== votersOf(best).join();
+const hasOtherVoters = (one: DataCopy, best: DataCopy): boolean => votersOf(one).join() !== votersOf(best).join();
 
-/** Tells whether enough members report their logs to end the wait of a copy. See `CopyWait` in `@quorate/member`. */
-function endsWaitOfCopies(best: Holder, members: readonly Holder[], sure: readonly Holder[]): boolean {
+/** Tells whether enough members report their logs to end the wait of a copy. See `FloorCollector` in `@quorate/member`. */
+function endsWaitOfCopies(best: DataCopy, members: readonly DataCopy[], sure: readonly DataCopy[]): boolean {
   const voters = votersOf(best);
   if (best.voters.length === 1 && 2 * sure.length >= voters.length) return true;
   return [...voters, ...(voters.length === 1 ? best.learners : [])].every((id) => has(members, id));
 }
 
 /** Returns the fewest copies that complete a quorum, newest first. Undefined if there are too few. */
-function copiesToTrust<One extends Holder>(best: One, sure: readonly One[], copies: readonly One[]): One[] | undefined {
+function copiesToTrust<One extends DataCopy>(
+  best: One,
+  sure: readonly One[],
+  copies: readonly One[],
+): One[] | undefined {
   for (let count = 1; count <= copies.length; count++) {
     const trust = copies.slice(0, count);
     if (lackingVotes(best, [...sure, ...trust]) === 0) return trust;
@@ -79,7 +83,7 @@ function copiesToTrust<One extends Holder>(best: One, sure: readonly One[], copi
   return undefined;
 }
 
-function newClusterFrom<One extends Holder>(from: One, isMember: boolean, replace: readonly One[]): LastResort<One> {
+function newClusterFrom<One extends DataCopy>(from: One, isMember: boolean, replace: readonly One[]): LastResort<One> {
   // This directory has only replaced lost data, so it refuses a forced start.
   if (from.condition === "replaced" && !from.hasWrites) return { kind: "restore-backup" };
   const canForce = from.condition !== "damaged" && from.condition !== "removed" && isMember;
@@ -87,7 +91,7 @@ function newClusterFrom<One extends Holder>(from: One, isMember: boolean, replac
 }
 
 /** @param own the ranked holders of one timeline. */
-function remedyWithin<One extends Holder>(own: readonly One[], all: readonly One[]): Remedy<One> {
+function remedyWithin<One extends DataCopy>(own: readonly One[], all: readonly One[]): Remedy<One> {
   const [best] = own;
   invariant(best !== undefined, "a timeline has no holder");
   const without = (kept: readonly One[]): One[] => all.filter((one) => !kept.includes(one));
@@ -123,7 +127,7 @@ function remedyWithin<One extends Holder>(own: readonly One[], all: readonly One
 }
 
 /** A timeline without writes never wins against one with writes, however many members it has. */
-export const timelinesToKeep = <One extends Pick<Holder, "hasWrites">>(timelines: readonly One[][]): One[][] =>
+export const timelinesToKeep = <One extends Pick<DataCopy, "hasWrites">>(timelines: readonly One[][]): One[][] =>
   timelines.filter((own) => own.some(({ hasWrites }) => hasWrites));
 
 /**
@@ -132,7 +136,7 @@ export const timelinesToKeep = <One extends Pick<Holder, "hasWrites">>(timelines
  * @param holders all directories that can be reached. A voter without one counts as missing.
  * @returns a remedy that refers to the given objects.
  */
-export function remedyFor<One extends Holder>(holders: readonly One[]): Remedy<One> {
+export function remedyFor<One extends DataCopy>(holders: readonly One[]): Remedy<One> {
   const timelines = [...new Set(holders.map(({ timeline }) => timeline))]
     .map((timeline) => ranked(holders.filter((one) => one.timeline === timeline)))
     .filter((own) => own.length > 0)

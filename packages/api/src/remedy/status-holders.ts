@@ -2,10 +2,10 @@
 import { halvesOf } from "../cluster-status.ts";
 import { fenceOfRow } from "../fence.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
-import type { Holder } from "./holder.ts";
+import type { DataCopy } from "./data-copy.ts";
 import { remedyFor } from "./remedy.ts";
 
-export interface StatusHolder<Row> extends Holder {
+export interface StatusHolder<Row> extends DataCopy {
   readonly row: Row;
 }
 

@@ -1,4 +1,4 @@
-import { errorText, InvariantError, type Logger, RepeatFilter } from "@quorate/base";
+import { errorText, InvariantError, type Logger, LogThrottle } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { BackupError } from "../errors.ts";
 import type { BackupTarget } from "../target.ts";
@@ -28,7 +28,7 @@ export class Failures {
   readonly #context: Pick<AgentContext, "logger" | "metrics">;
   readonly #job: string;
   /** Undefined while the job works. */
-  #repeats: RepeatFilter | undefined;
+  #logThrottle: LogThrottle | undefined;
 
   /** @param job completes "cannot …". */
   constructor(context: Pick<AgentContext, "logger" | "metrics">, job: string) {
@@ -40,14 +40,14 @@ export class Failures {
   add(error: unknown): void {
     if (error instanceof InvariantError) throw error;
     this.#context.metrics.failures_total += 1;
-    this.#repeats ??= new RepeatFilter(() => performance.now());
-    if (!this.#repeats.passes("")) return;
+    this.#logThrottle ??= new LogThrottle(() => performance.now());
+    if (!this.#logThrottle.passes("")) return;
     const advice = error instanceof BackupError ? error.advice : undefined;
     this.#context.logger.log("warn", `cannot ${this.#job}`, { error: errorText(error), ...(advice && { advice }) });
   }
 
   clear(): void {
-    if (this.#repeats !== undefined) this.#context.logger.log("info", `can ${this.#job} again`);
-    this.#repeats = undefined;
+    if (this.#logThrottle !== undefined) this.#context.logger.log("info", `can ${this.#job} again`);
+    this.#logThrottle = undefined;
   }
 }

@@ -193,8 +193,8 @@ export class Recording {
         if (!signal.aborted) failures.add(error);
       }
       // Frequent changes of users, or a full target, must not keep a member busy with snapshots.
-      const restMs = Math.min(3 * (performance.now() - startedMs), snapshotPauseMsMax);
-      await pause(Math.max(Math.min(setupCheckMs, intervalMs), restMs), signal);
+      const cooldownMs = Math.min(3 * (performance.now() - startedMs), snapshotPauseMsMax);
+      await pause(Math.max(Math.min(setupCheckMs, intervalMs), cooldownMs), signal);
     }
   }
 }

@@ -77,8 +77,8 @@ export class UserChecks {
       if (this.#answers.at(-1)?.users === users) this.#answers.pop();
       this.#answers.push({ revision, users });
       this.#answered = revision;
-      const restMs = Math.min(Math.max(pauseMs.min, 3 * (performance.now() - startedMs)), pauseMs.max);
-      if (!this.#isOff) await sleep(restMs);
+      const cooldownMs = Math.min(Math.max(pauseMs.min, 3 * (performance.now() - startedMs)), pauseMs.max);
+      if (!this.#isOff) await sleep(cooldownMs);
     }
     this.#asking = undefined;
   }

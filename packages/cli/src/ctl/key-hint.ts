@@ -38,9 +38,9 @@ export class KeyHint {
   /**
    * Returns a `Connect` whose calls this object observes.
    *
-   * @param patienceMs a command that still retries after this time prints the hint without waiting for its end.
+   * @param timeoutMs a command that still retries after this time prints the hint without waiting for its end.
    */
-  observedConnect(patienceMs: number): Connect {
+  observedConnect(timeoutMs: number): Connect {
     return (...settings) => {
       const transport = this.#io.connect(...settings);
       const open = transport.stream?.bind(transport);
@@ -50,18 +50,18 @@ export class KeyHint {
         },
         unary: (path, message, options, done) =>
           transport.unary(path, message, options, (outcome) => {
-            this.#onEnd(outcome, patienceMs);
+            this.#onEnd(outcome, timeoutMs);
             done(outcome);
           }),
         ...(open && {
-          stream: (path, metadata, listener) => open(path, metadata, this.#observed(listener, patienceMs)),
+          stream: (path, metadata, listener) => open(path, metadata, this.#observed(listener, timeoutMs)),
         }),
         close: () => transport.close(),
       };
     };
   }
 
-  #observed(listener: StreamListener, patienceMs: number): StreamListener {
+  #observed(listener: StreamListener, timeoutMs: number): StreamListener {
     return {
       headers: (fields) => listener.headers?.(fields),
       drained: () => listener.drained?.(),
@@ -70,17 +70,17 @@ export class KeyHint {
         listener.message(message);
       },
       ended: (end) => {
-        this.#onEnd(end, patienceMs);
+        this.#onEnd(end, timeoutMs);
         listener.ended(end);
       },
     };
   }
 
-  #onEnd(end: StreamEnd, patienceMs: number): void {
+  #onEnd(end: StreamEnd, timeoutMs: number): void {
     if (end.ok || !unanswered.includes(end.status)) this.#isSettled = true;
     else if (isFailedHandshake(end.message)) {
       this.#rejectedSinceMs ??= this.#io.nowMs();
-      if (this.#io.nowMs() - this.#rejectedSinceMs > patienceMs) this.printIfDue();
+      if (this.#io.nowMs() - this.#rejectedSinceMs > timeoutMs) this.printIfDue();
     }
   }
 }

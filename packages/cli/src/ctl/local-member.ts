@@ -5,7 +5,7 @@ import { localAddresses } from "@quorate/platform";
 import { addressesOf, isOnThisMachine, parseSeedPeers } from "@quorate/daemon/seed-peers";
 import { CommandError, Exit } from "../io.ts";
 import { type Context, toCommandError } from "./context.ts";
-import { isOfNamedCluster, type LocalFacts } from "./local-verdict.ts";
+import { isOfNamedCluster, type LocalFacts } from "./local-decision.ts";
 import { defaultClientUrl, type NamedPeers } from "./named-peers.ts";
 
 interface Address {

@@ -6,7 +6,7 @@ import type { SecureContext } from "node:tls";
 import { isLoopbackUrl } from "@quorate/base";
 import { hostLookups } from "@quorate/platform/names";
 import { isOnThisMachine, parseSeedPeers, resolveSeedPeers } from "@quorate/daemon/seed-peers";
-import type { PeerMemberList } from "./local-verdict.ts";
+import type { PeerMemberList } from "./local-decision.ts";
 
 export interface NamedPeers {
   readonly urls: readonly string[];

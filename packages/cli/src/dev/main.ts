@@ -1,6 +1,6 @@
 /** `quorate dev` runs a cluster of three members on this machine. Its data stays in a directory. */
 import { resolve } from "node:path";
-import { Asker, deadlinesFor } from "@quorate/base";
+import { AdaptiveTimeouts, deadlinesFor } from "@quorate/base";
 import { Client, grpcConnect } from "@quorate/client";
 import { printHelp, printUsageError } from "../help-output.ts";
 import { looksLikeNohup } from "../ignored-signals.ts";
@@ -142,11 +142,11 @@ class DevCluster {
   }
 
   async #poll(stopping: Promise<void>): Promise<void> {
-    const asker = new Asker({ nowMs: () => performance.now() }, deadlinesFor({}));
+    const timeouts = new AdaptiveTimeouts({ nowMs: () => performance.now() }, deadlinesFor({}));
     while (!this.#stopped) {
       await Promise.all(
         this.#plan.members.map(async (member, at) => {
-          const asked = await asker.ask(member.name, (ms) =>
+          const asked = await timeouts.call(member.name, (ms) =>
             askDevStatus(this.#clients[at] as Client, clientUrl(member), ms),
           );
           const status = asked.kind === "answer" ? asked.value : undefined;

@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { answered, type Asked, brokenOff, errorText, timedOut } from "@quorate/base";
+import { answered, type RpcResult, noResponse, errorText, timedOut } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import type { DevMemberState } from "./view.ts";
 
@@ -16,9 +16,13 @@ async function statusFromMetrics(url: string, signal: AbortSignal): Promise<DevM
 }
 
 /** Asks a member for its status. It does not retry, so a stopped or starting member causes no delay. */
-export async function askDevStatus(client: Client, url: string, ms: number): Promise<Asked<DevMemberState["status"]>> {
+export async function askDevStatus(
+  client: Client,
+  url: string,
+  ms: number,
+): Promise<RpcResult<DevMemberState["status"]>> {
   const signal = AbortSignal.timeout(ms);
-  const unknown = (error: unknown) => (signal.aborted ? timedOut(ms, false) : brokenOff(errorText(error), false));
+  const unknown = (error: unknown) => (signal.aborted ? timedOut(ms, false) : noResponse(errorText(error), false));
   try {
     const { leader, header, dbSize } = await client.status({ signal, timeoutMs: Number.POSITIVE_INFINITY });
     return answered({

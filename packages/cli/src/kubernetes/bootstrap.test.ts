@@ -8,7 +8,7 @@ import { initSubcommand, runInit } from "../lifecycle/init.ts";
 import { Options, parseOptions } from "../pflag.ts";
 import { FakeIo } from "../testing/fake-io.ts";
 import { bootstrapOnce } from "./bootstrap.ts";
-import { requestText } from "./verdicts.ts";
+import { requestText } from "./decisions.ts";
 
 const scope = new Scope();
 afterEach(() => scope.close());

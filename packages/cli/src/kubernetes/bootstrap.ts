@@ -13,7 +13,7 @@ import {
   recordFor,
   type InitRequest,
   requestText,
-} from "./verdicts.ts";
+} from "./decisions.ts";
 
 const pendingAdvice =
   "If one stays Pending, `kubectl describe pods` says why. Each member needs a worker node of its own. " +

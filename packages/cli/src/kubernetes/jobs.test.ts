@@ -4,7 +4,7 @@ import type { KubernetesApi, KubernetesObject } from "./api.ts";
 import { type ReleaseChange, prepareChange } from "./prepare.ts";
 import { bootstrapRecordOf, recordBootstrap, type Release } from "./release.ts";
 import { ensureCredentials, ensureKey } from "./secrets.ts";
-import { isWithdrawn } from "./verdicts.ts";
+import { isWithdrawn } from "./decisions.ts";
 
 afterEach(() => void vi.unstubAllGlobals());
 

@@ -14,7 +14,7 @@ import { awaitJob } from "./init-job.ts";
 import { prepareChange } from "./prepare.ts";
 import type { Release } from "./release.ts";
 import { ensureSecrets, type WantedSecrets } from "./secrets.ts";
-import type { InitRequest } from "./verdicts.ts";
+import type { InitRequest } from "./decisions.ts";
 
 type Context = Release & { readonly options: Options };
 

@@ -12,7 +12,7 @@ import { prepareContext } from "../ctl/run-commands.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { Options, parseOptions } from "../pflag.ts";
 import { refused } from "./release.ts";
-import type { ReleaseMember, ShrinkVerdict } from "./verdicts.ts";
+import type { ReleaseMember, ShrinkDecision } from "./decisions.ts";
 
 /** Gives `use` the flags of quoratectl for a key. */
 export async function withKeyFlags<T>(key: ClusterKey | undefined, use: (flags: string[]) => Promise<T>): Promise<T> {
@@ -59,7 +59,7 @@ export async function readReleaseMembers(
 export function applyShrink(
   io: Io,
   flags: readonly string[],
-  verdict: Extract<ShrinkVerdict, { kind: "apply" }>,
+  verdict: Extract<ShrinkDecision, { kind: "apply" }>,
 ): Promise<number> {
   const edits = (["remove", "promote"] as const).flatMap((edit) =>
     verdict[edit].map(({ id }) => `--${edit}=${hexId(id)}`),

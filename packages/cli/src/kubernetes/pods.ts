@@ -3,7 +3,7 @@ import { isIPv6 } from "node:net";
 import { errorText } from "@quorate/base";
 import type { Io } from "../io.ts";
 import { hasCondition, type KubernetesObject } from "./api.ts";
-import type { PodHealth } from "./verdicts.ts";
+import type { PodHealth } from "./decisions.ts";
 
 const metricsPort = 2381;
 /** The same timeout as that of the readiness probe. */

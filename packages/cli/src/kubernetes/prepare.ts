@@ -7,7 +7,7 @@ import { applyShrink, readReleaseMembers, withKeyFlags } from "./members.ts";
 import { healthOf, isPodRunning, showsMember } from "./pods.ts";
 import { bootstrapRecordOf, recordBootstrap, refused, type Release, selectorOf } from "./release.ts";
 import { ensureSecrets, type WantedSecrets } from "./secrets.ts";
-import { decideShrink, type RestartFacts, restartRisks, type InitRequest, requestText } from "./verdicts.ts";
+import { decideShrink, type RestartFacts, restartRisks, type InitRequest, requestText } from "./decisions.ts";
 
 /** The new values. The flags of `quorate kubernetes prepare` explain them. */
 export interface ReleaseChange {

@@ -1,7 +1,7 @@
 /** One installation of the Helm chart, as its jobs see it. */
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { KubernetesApi, KubernetesObject, LabelsAndAnnotations } from "./api.ts";
-import type { BootstrapRecord } from "./verdicts.ts";
+import type { BootstrapRecord } from "./decisions.ts";
 
 export interface Release {
   readonly io: Io;

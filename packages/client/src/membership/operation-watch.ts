@@ -6,7 +6,7 @@ import { firstOf, throwIfAborted } from "../signals.ts";
 const retryMs = 100;
 const searchIntervalMs = 1000;
 /** The watch fails if no member has served it for this time. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 
 /** Yields the messages of one stream. A slow loop gets only the newest one. */
 async function* watchOnce(
@@ -76,7 +76,7 @@ export async function* watchOperation(
       }
     } catch (error) {
       failingSinceMs ??= caller.nowMs();
-      if (!isTemporary(error) || caller.nowMs() - failingSinceMs > patienceMs) throw error;
+      if (!isTemporary(error) || caller.nowMs() - failingSinceMs > timeoutMs) throw error;
     }
   }
 }

@@ -48,7 +48,7 @@ type Progress = AsyncGenerator<Operation, void, undefined>;
 const pollMs = 20;
 const pollsMax = 10;
 /** A cluster that has answered once may be without a leader for this time. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 /** A member that is removed while it serves waits only this long for its endpoints, which may be gone. */
 const leavingMs = 1000;
 
@@ -156,7 +156,7 @@ export class ClusterJoiner implements ServerJoiner {
       return admission;
     } catch (error) {
       if (isOthersTurn(error)) this.#answeredMs = performance.now();
-      const isPatient = this.#answeredMs !== undefined && performance.now() - this.#answeredMs <= patienceMs;
+      const isPatient = this.#answeredMs !== undefined && performance.now() - this.#answeredMs <= timeoutMs;
       if (isPatient && mayPass(error)) return { waitsFor: error.explanation ?? error.message };
       await client.close();
       if (!(error instanceof KvError || error instanceof ClientError)) throw error;
@@ -191,7 +191,7 @@ export class ClusterJoiner implements ServerJoiner {
 
   async #proveReachable(client: Client, machine: Machine): Promise<void> {
     try {
-      await client.membership.checkPeer(this.#peerUrls, machine.token, { timeoutMs: patienceMs });
+      await client.membership.checkPeer(this.#peerUrls, machine.token, { timeoutMs: timeoutMs });
     } catch (error) {
       if (!isUnsupported(error)) throw error;
       await machine.checkItself();

@@ -133,7 +133,7 @@ export class MachineSettings {
     return path === undefined ? this.#change : `${path} is another directory than before, as after a mount`;
   }
 
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     this.#isBound ||= hasFiles(this.#dataDir);
     const wasBound = this.#isBound;
     const change = this.#volumeChange() ?? (await this.#ownerChange()) ?? (await this.#addressChange());

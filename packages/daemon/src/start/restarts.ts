@@ -1,6 +1,6 @@
 /** Looks at the machine in each round, and starts the server again when its `MachineSettings` no longer fit. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { errorText, InvariantError, type Logger, type MemberId, RepeatFilter } from "@quorate/base";
+import { errorText, InvariantError, type Logger, type MemberId, LogThrottle } from "@quorate/base";
 import { BootError } from "@quorate/datadir";
 import { DirectoryChanged } from "@quorate/machine";
 import type { MemberPorts, MemberStopReason } from "@quorate/member";
@@ -102,16 +102,16 @@ export class Restarts {
   }
 
   async #watch(settings: MachineSettings, logger: Logger): Promise<void> {
-    const repeats = new RepeatFilter(() => performance.now(), warningIntervalMs);
+    const logThrottle = new LogThrottle(() => performance.now(), warningIntervalMs);
     while (settings === this.#settings) {
-      const mayWarn = repeats.passes("");
+      const mayWarn = logThrottle.passes("");
       const warn = (message: string, reason: string | undefined): void => {
         if (reason !== undefined && mayWarn) logger.log("warn", message, { reason });
       };
       warn("this machine waits for its cluster", settings.obstacle);
       if (settings.obstacle === undefined) warn("this member lacks its address", settings.absence);
       await sleep(roundMs, undefined, { ref: false });
-      await settings.look().catch((error: unknown) => warn("cannot look at this machine", errorText(error)));
+      await settings.poll().catch((error: unknown) => warn("cannot look at this machine", errorText(error)));
       if (this.isOutdated) this.#onChange?.();
     }
   }

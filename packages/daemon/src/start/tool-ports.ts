@@ -60,12 +60,12 @@ export async function openToolPorts(access: PeerAccess): Promise<ToolPorts> {
   };
   const tls = isInsecure ? undefined : await policyOf(access).catch(refuse);
   const clock = new NodeClock();
-  const directory = createPeerQueries(newScheduler(clock), silentLogger, { tls });
-  const isOneMachine = nameAsker({ clock, directory });
+  const peerRpc = createPeerQueries(newScheduler(clock), silentLogger, { tls });
+  const isOneMachine = nameAsker({ clock, peerRpc });
   return {
     clock,
     random: new NodeRandom(),
-    directory,
+    peerRpc,
     seedPeers: (timeoutMs) => resolveSeedPeers(seedPeers, isOneMachine, timeoutMs),
   };
 }

@@ -67,7 +67,7 @@ export interface Floor {
 }
 
 /** The cluster knows another disk for this member. */
-export interface Loss {
+export interface DiskLossRecord {
   /** The peer URLs of the witnesses: the members that have fenced or stopped this directory. */
   readonly contacts: readonly (readonly string[])[];
   /** Whether the member takes no part in Raft. Otherwise it has met another cluster, and only asks it at its start. */
@@ -85,12 +85,12 @@ export interface DiskRecord {
   /** The peer URL at which another process has run as this member. This directory starts only with `--trust-copy`. */
   readonly refusedFor?: string | undefined;
   readonly floor?: Floor | undefined;
-  readonly loss?: Loss | undefined;
+  readonly loss?: DiskLossRecord | undefined;
   /** The member has stopped serving for another branch. It takes no part in Raft until its own branch goes on. */
   readonly isStopped?: boolean | undefined;
   /** The members of other branches about which an operator must choose. Each is a `DivergedMember` as JSON. */
   readonly opposites?: readonly string[];
-  /** See `left-urls.ts`. */
+  /** See `clone-guard.ts`. */
   readonly leftUrls?: readonly string[];
 }
 

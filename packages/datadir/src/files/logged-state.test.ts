@@ -29,10 +29,10 @@ test("the directory of another member is refused, even if only its log names tha
 test("a copy is refused while its original runs, even if only its log has the members", async () => {
   const cluster = await afterPowerCut();
   const { options, storage } = await cluster.boot("m1");
-  const directory = { members: async () => ({ kind: "closed" }), runsAs: async () => answered(true) };
+  const peerRpc = { members: async () => ({ kind: "closed" }), runsAs: async () => answered(true) };
   const { memberId, clusterId, identity, logged } = storage;
   const notApplied = { memberId, clusterId, identity, logged };
-  const check = checkNoDuplicateMember(options, { clock: cluster.clock, directory }, notApplied);
+  const check = checkNoDuplicateMember(options, { clock: cluster.clock, peerRpc }, notApplied);
   await expect(cluster.settle(check)).rejects.toThrow("already runs at");
 });
 

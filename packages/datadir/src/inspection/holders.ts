@@ -1,12 +1,12 @@
 /** Turns the inspections of stopped directories into the facts for `remedyFor`. */
-import { compareLogs, type Holder, type HolderCondition, type LogEnd } from "@quorate/api";
+import { compareLogs, type DataCopy, type HolderCondition, type LogEnd } from "@quorate/api";
 import { hexId, type MemberId, parseHexId, toMemberId } from "@quorate/base";
 import { supersedes } from "../files/identity-file.ts";
 import { forkOf } from "./forks.ts";
 import { type DirectoryInspection, isUnreadable, partsOf } from "./inspection.ts";
 import { reachOf } from "./log-facts.ts";
 
-export interface DirectoryHolder<Directory> extends Holder {
+export interface DirectoryHolder<Directory> extends DataCopy {
   readonly directory: Directory;
   /** The directories whose database and log together yield `last`. One of the two may be enough. */
   readonly sources: { readonly database: Directory | undefined; readonly log: Directory | undefined };

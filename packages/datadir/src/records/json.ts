@@ -1,5 +1,5 @@
 /**
- * The JSON of the questions between machines, and of small files and rows. Each message has a valibot schema next to its
+ * The JSON of the calls between machines, and of small files and rows. Each message has a valibot schema next to its
  * type. `isolatedDeclarations` cannot derive an exported type from a schema, so the compiler checks one against the other.
  *
  * Releases must understand each other. So a schema ignores unknown fields, and has a default for each field that the
@@ -25,6 +25,8 @@ const jsonNames: ReadonlyMap<string, string> = new Map([
   ["isAwaitedInitialMember", "isAwaitedFounder"],
   ["isQuorumDisconnected", "isDeserted"],
   ["joiner", "applicant"],
+  ["membership", "standing"],
+  ["receiver", "about"],
   ["removedMembers", "disowned"],
   ["reservation", "pledge"],
   ["runId", "badge"],

@@ -3,7 +3,7 @@ import { VirtualClock, poolWith } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { Metadata } from "../metadata.ts";
-import { AnswerMemory } from "../server/answer-memory.ts";
+import { GrpcResponseLimiter } from "../server/response-limiter.ts";
 import { FakeSocket } from "../testing/fake-socket.ts";
 import { type Frame, frame, grpcMessage, RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
 import { GrpcClient } from "./client.ts";
@@ -200,7 +200,10 @@ describe("unary calls of a client", () => {
 test("large responses wait for each other when they need too much memory together", () => {
   const clock = new VirtualClock({ startMs: 1_000_000 });
   const size = 1024 * 1024;
-  const setup = new ClientSetup({ responseMemory: new AnswerMemory(clock, poolWith({ responses: 6 * size })) }, clock);
+  const setup = new ClientSetup(
+    { responseMemory: new GrpcResponseLimiter(clock, poolWith({ responses: 6 * size })) },
+    clock,
+  );
   const read = { isRead: true };
   const calls = [setup.unary(), setup.unary(), setup.unary(), setup.unary(read), setup.unary(read)];
   const peer = setup.accept();
@@ -245,7 +248,7 @@ test("large responses wait for each other when they need too much memory togethe
 
 test("a limit for large responses does not slow down streams, which their readers can pause", () => {
   const clock = new VirtualClock({ startMs: 1_000_000 });
-  const setup = new ClientSetup({ responseMemory: new AnswerMemory(clock, poolWith({ responses: 0 })) }, clock);
+  const setup = new ClientSetup({ responseMemory: new GrpcResponseLimiter(clock, poolWith({ responses: 0 })) }, clock);
   setup.client.stream("/test.Test/Stream");
   const peer = setup.accept();
   const extended = peer.receive().filter(({ type, streamId }) => type === FrameType.windowUpdate && streamId > 0);

@@ -20,7 +20,7 @@ import type { FieldPairs, RepeatedBlock } from "../h2/hpack-encoder.ts";
 import type { HeaderList } from "../h2/hpack-decoder.ts";
 import type { Sender } from "../h2/sender.ts";
 import { Http2Stream, type StreamSession } from "../h2/stream.ts";
-import type { AnswerMemory } from "./answer-memory.ts";
+import type { GrpcResponseLimiter } from "./response-limiter.ts";
 import type { OpenCalls } from "./open-calls.ts";
 import { MessageReader, type MessageFault, type MessageSink } from "../message-reader.ts";
 import { Metadata } from "../metadata.ts";
@@ -40,7 +40,7 @@ export const deadlineNoticeMs = 250;
 /** The part of the server that calls use. */
 export interface GrpcStreamServer {
   readonly openCalls: OpenCalls;
-  readonly answers: AnswerMemory;
+  readonly answers: GrpcResponseLimiter;
   readonly incoming: EvictingMemoryBudget<IncompleteRequest>;
   readonly requests: SharedMemoryBudget;
   /** The number of unary calls whose handlers have not ended. */

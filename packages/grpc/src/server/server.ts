@@ -20,7 +20,7 @@ import { isMarked } from "../h2/marked.ts";
 import { SocketReadQueue } from "../h2/socket-read-queue.ts";
 import type { Http2Stream } from "../h2/stream.ts";
 import { TurnFlusher } from "../h2/turn.ts";
-import { AnswerMemory } from "./answer-memory.ts";
+import { GrpcResponseLimiter } from "./response-limiter.ts";
 import type { GrpcStream } from "./grpc-stream.ts";
 import type { HttpExchange, HttpHandler } from "./http-exchange.ts";
 import { OpenCalls } from "./open-calls.ts";
@@ -66,7 +66,7 @@ export class GrpcServer implements PrefaceOutcome {
   readonly flusher: TurnFlusher;
   readonly readQueue: SocketReadQueue;
   readonly deadlines: DeadlineWheel;
-  readonly answers: AnswerMemory;
+  readonly answers: GrpcResponseLimiter;
   /** If clients start many large requests and do not continue them, the oldest ones are refused. */
   readonly incoming: EvictingMemoryBudget<IncompleteRequest>;
   /** Complete requests, until their handlers have ended. A compressed one can be a thousand times as large in memory. */
@@ -112,7 +112,7 @@ export class GrpcServer implements PrefaceOutcome {
     this.readQueue = new SocketReadQueue(this.settings.clock);
     this.deadlines = new DeadlineWheel(this.settings.scheduler);
     const { clock, memory } = this.settings;
-    this.answers = new AnswerMemory(clock, memory);
+    this.answers = new GrpcResponseLimiter(clock, memory);
     this.incoming = new EvictingMemoryBudget(memory.incompleteRequests, "oldest", (one) => one.refuseIncomplete());
     this.incoming.isCostly = ({ isStream }) => isStream === true;
     this.incoming.sparedBytes = memory.waitingMessagesBytes;

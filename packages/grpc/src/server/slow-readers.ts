@@ -6,7 +6,7 @@
  */
 import type { CallPeer } from "@quorate/base";
 import type { Http2Stream } from "../h2/stream.ts";
-import { smallAnswerBytes } from "./answer-memory.ts";
+import { smallAnswerBytes } from "./response-limiter.ts";
 
 /** A client stalls if it reads less than this during some checks. There is one check each second. */
 const readBytesMin = 64 * 1024;

@@ -67,7 +67,7 @@ function endOf(stop: Exclude<MemberStop, { kind: "rejoin" }>): MemberEnd {
 }
 
 /** Returns how long the start waits for a member that does not serve yet. */
-function patienceMs({ member, config }: QuorateServer, plan: MemberPlan): number {
+function readyTimeoutMs({ member, config }: QuorateServer, plan: MemberPlan): number {
   // A new member has not applied its list of members yet.
   const isAlone = (member.stateMachine.membership.list().length || plan.firstMembers) <= 1;
   return member.isLearner || member.isPendingVoter || isAlone ? member.requestTimeoutMs : config.electionTimeoutMs;
@@ -113,7 +113,7 @@ export class MemberHost {
     );
     for (const { level, message, fields } of notices) logger.log(level, message, fields);
     const late = this.#open(config, logger, hooks).then(
-      (server) => sleep(patienceMs(server, plan), undefined, { ref: false }),
+      (server) => sleep(readyTimeoutMs(server, plan), undefined, { ref: false }),
       (error: unknown) => {
         // After the wait for a cluster, this method has returned already.
         this.#end(endOf({ kind: "fatal", error }));

@@ -24,7 +24,7 @@ import { batchBytesMax } from "../plan.ts";
 import { shortKeyText } from "../quoting.ts";
 import { keyAfter, type RequestRange } from "../ranges.ts";
 import { type MirrorWrite, nested, toOperation, withRanges } from "./operations.ts";
-import { isTooLarge, Outages, unhurried } from "./outages.ts";
+import { isTooLarge, Outages, withoutTimeout } from "./outages.ts";
 
 /** The deadline of a write doubles up to this time. */
 const writeMsMax = 600_000;
@@ -118,7 +118,7 @@ export class MirrorDestination {
     const existing: Uint8Array[] = [];
     for (let key = deleted[0]; key !== undefined; ) {
       const request = { key, rangeEnd, keysOnly: true, limit: pageKeys };
-      const { kvs, more } = await this.#outages.read(() => this.#client.range(request, unhurried));
+      const { kvs, more } = await this.#outages.read(() => this.#client.range(request, withoutTimeout));
       for (const row of kvs) existing.push(decodeKeyValue(row).key);
       key = more ? keyAfter(existing.at(-1) as Uint8Array) : undefined;
     }
@@ -162,7 +162,7 @@ export class MirrorDestination {
   async #guardCompare(): Promise<Compare> {
     const { range } = this.#options;
     if (this.#guard === undefined) {
-      const [row] = (await this.#client.range({ ...range, keysOnly: true, limit: 1 }, unhurried)).kvs;
+      const [row] = (await this.#client.range({ ...range, keysOnly: true, limit: 1 }, withoutTimeout)).kvs;
       this.#guard = row && decodeKeyValue(row);
     }
     const { key, modRevision } = this.#guard ?? { key: range.key, modRevision: 0 };

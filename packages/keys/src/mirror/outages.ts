@@ -7,7 +7,7 @@ import { keyAfter, readKeys, type RequestRange } from "../ranges.ts";
 const pauseMs = 500;
 
 /** A call without a deadline, for a response of any size on any link. Pings still notice a dead connection. */
-export const unhurried: { readonly timeoutMs: number } = { timeoutMs: Infinity };
+export const withoutTimeout: { readonly timeoutMs: number } = { timeoutMs: Infinity };
 
 export function isTooLarge(error: unknown): boolean {
   if (error instanceof KvError) return error.code === "requestTooLarge" || error.code === "tooManyOps";
@@ -72,7 +72,7 @@ export class Outages {
     for (let last: Uint8Array | undefined; ; ) {
       try {
         const rest = { ...range, key: last === undefined ? range.key : keyAfter(last) };
-        for await (const kv of readKeys(this.#client, rest, revision, unhurried)) {
+        for await (const kv of readKeys(this.#client, rest, revision, withoutTimeout)) {
           this.onAnswer();
           last = kv.key;
           yield kv;

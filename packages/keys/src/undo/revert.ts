@@ -8,7 +8,7 @@ import type { ScanCost } from "../scan-cost.ts";
 import { searchRange, shortBatchRule } from "../search.ts";
 import { changesByReads, changesByWatch, isSameVersion, type NetChange } from "./net-changes.ts";
 import { spanWith, type UndoSpan } from "./revision-spans.ts";
-import { sparingLeases, type UndoVerdict } from "./selection.ts";
+import { sparingLeases, type UndoDecision } from "./selection.ts";
 import { headOfUndo, toUndoPlan, type UndoScope } from "./undo.ts";
 
 export interface RevertRequest extends UndoScope {
@@ -33,7 +33,7 @@ const readsMax = 32;
 
 type Compared = NetChange & { readonly now: KeyValue | undefined };
 
-function judgeRevert({ before, after, now, isInterleaved }: Compared): UndoVerdict {
+function judgeRevert({ before, after, now, isInterleaved }: Compared): UndoDecision {
   if (isSame(before, now) || (isSame(before, after) && !isInterleaved)) return "leave";
   return sparingLeases(now, isInterleaved || !isSameVersion(after, now) ? "changedAgain" : "undo");
 }

@@ -15,22 +15,22 @@ export interface Selection {
   readonly deletedSince?: { readonly keys: ReadonlySet<string>; readonly isComplete: boolean } | undefined;
 }
 
-export type UndoVerdict = "undo" | "leave" | Skipped["why"];
+export type UndoDecision = "undo" | "leave" | Skipped["why"];
 
 /** No undo overwrites or deletes a key that has a lease now, because a running program owns it. */
-export function sparingLeases(now: KeyValue | undefined, verdict: UndoVerdict): UndoVerdict {
+export function sparingLeases(now: KeyValue | undefined, verdict: UndoDecision): UndoDecision {
   if (now === undefined || now.lease === 0n || verdict === "leave") return verdict;
   if (isQueueKey(now)) return "isLock";
   return verdict === "undo" ? "hasLease" : verdict;
 }
 
-export const select = (difference: KeyDifference, selection: Selection): UndoVerdict =>
+export const select = (difference: KeyDifference, selection: Selection): UndoDecision =>
   sparingLeases(difference.now, selectByRevisions(difference, selection));
 
 function selectByRevisions(
   { wanted: past, now }: KeyDifference,
   { isDeletedOnly, lostAfter, deletedSince, isInBackup }: Selection,
-): UndoVerdict {
+): UndoDecision {
   if (isDeletedOnly === true && now !== undefined)
     return past === undefined || past.createRevision === now.createRevision ? "leave" : "createdAgain";
   // The cluster has not touched this key since, so the difference comes from a lost write.

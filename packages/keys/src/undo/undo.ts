@@ -13,7 +13,7 @@ import {
   txnOpsDefault,
 } from "../plan.ts";
 import { type ClusterHead, type RequestRange, readHead, readRanges } from "../ranges.ts";
-import { select, type Selection, type UndoVerdict } from "./selection.ts";
+import { select, type Selection, type UndoDecision } from "./selection.ts";
 
 export interface UndoScope {
   /** In order, and without overlaps. */
@@ -39,7 +39,7 @@ export async function headOfUndo(client: Client, { ranges, basis }: UndoScope, n
 
 export async function toUndoPlan(
   client: Client,
-  judged: readonly (KeyDifference & { readonly why: UndoVerdict })[],
+  judged: readonly (KeyDifference & { readonly why: UndoDecision })[],
   { clusterId, revision: basis }: ClusterHead,
   txnOpsMax: number = txnOpsDefault,
 ): Promise<KeyPlan> {

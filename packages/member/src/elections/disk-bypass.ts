@@ -19,7 +19,7 @@ import type { MemberOptions } from "../options.ts";
 type Timing = Pick<MemberOptions, "electionMs" | "heartbeatMs">;
 
 /** After this number of election timeouts in one fsync, a slow election is better than none. */
-const patienceElections = 5;
+const timeoutElections = 5;
 
 /** Remembers the newest entry that was not committed within a number of ticks. */
 class LateCommits {
@@ -61,7 +61,7 @@ export class DiskBypass {
 
   /** Tells whether the newest commit was fast enough for an election, although this disk has the log only up to `durable`. */
   isBypassed(durable: LogIndex, { ms, timeoutMs }: Pick<DiskWait, "ms" | "timeoutMs">): boolean {
-    const late = ms >= patienceElections * timeoutMs ? this.#veryLate : this.#late;
+    const late = ms >= timeoutElections * timeoutMs ? this.#veryLate : this.#late;
     return this.#commit > Math.max(durable, late.index);
   }
 }

@@ -28,7 +28,7 @@ function leader(members: readonly MemberId[] = [local, other]) {
       status: () => ({ progress: [{ id: other, match: world.otherMatch }] }),
       transferLeader: (target: MemberId) => transfers.push(target),
     },
-    identity: { peer: () => ({ standing: "trusted" }) },
+    identity: { peer: () => ({ trust: "trusted" }) },
     link: { activeSince: () => world.otherActiveSinceMs },
     localId: local,
     options: { electionMs: 1_000 },
@@ -130,7 +130,7 @@ describe("a leader with a slow disk", () => {
     const context = partialContext({
       clock,
       membership: { confState: () => ({ voters: [1n, 2n, 3n] }) },
-      identity: { peer: () => ({ standing: "trusted" }) },
+      identity: { peer: () => ({ trust: "trusted" }) },
       node: {
         role: "leader",
         lastIndex: commit,

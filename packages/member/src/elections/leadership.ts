@@ -53,7 +53,7 @@ export class Leadership {
   }
 
   /**
-   * Waits for an answer of the current leader. A machine without power closes no connection, so the question would
+   * Waits for an answer of the current leader. A machine without power closes no connection, so the call would
    * otherwise take its whole timeout, long after the election.
    *
    * @returns undefined as soon as the leader changes. The request may have had its effect.
@@ -107,7 +107,7 @@ export class Leadership {
     const { progress } = node.status();
     const isUnfit = (id: MemberId): boolean => {
       if (id === localId) return this.#fsync.isOverdue || !identity.mayVote;
-      if (link.activeSince(id) === 0 || identity.peer(id).standing === "fenced") return true;
+      if (link.activeSince(id) === 0 || identity.peer(id).trust === "fenced") return true;
       return lead === localId && !this.#isHealthy(id);
     };
     return membership

@@ -81,7 +81,7 @@ describe("a disk that was rolled back without a trace", () => {
     const member = await cluster.boot(a);
     await cluster.clock.advance(5000);
     expect(member.identity.fence?.reason).toMatch(/knows that it acknowledged entry/);
-    expect(cluster.node(leader).running.identity.peer(member.id).standing).toBe("fenced");
+    expect(cluster.node(leader).running.identity.peer(member.id).trust).toBe("fenced");
     expect(cluster.leader()).toBeUndefined();
     await cluster.boot(b);
     await cluster.clock.until(() => has(a, "acknowledged") && has(b, "acknowledged"));
@@ -378,12 +378,12 @@ test("a member that has replaced another one and is wiped refuses its start, and
   await expect(cluster.boot(a)).rejects.toThrow(`member ${successor.id.toString(16)} has already been bootstrapped`);
   const seen = () => cluster.node(leader).running.identity.peer(successor.id);
   expect(seen()).toMatchObject({
-    standing: "fenced",
+    trust: "fenced",
     fence: { reason: expect.stringContaining("empty data directory") },
   });
   cluster.nodes.set(a, node);
   await cluster.boot(a);
-  await cluster.clock.until(() => seen().standing === "trusted");
+  await cluster.clock.until(() => seen().trust === "trusted");
 });
 
 test("a voter that lacks a write which only a learner has says why it is not elected, and --trust-copy overrides it", async () => {
@@ -466,7 +466,7 @@ test("a member whose release is too old is refused with one error at each peer, 
     return [leader, b].map((name) => cluster.node(name).running.identity.peer(id));
   };
   const fence = { kind: "outdated", reason: "it runs Quorate 0.9.0, which is too old for this release" };
-  const refusal = { standing: "unknown", fence };
+  const refusal = { trust: "unknown", fence };
   expect(await restartAs({ ...program, release: "0.9.0" })).toMatchObject([refusal, refusal]);
   const error = expect.stringMatching(/too old.*to Quorate 0.10.0 first/);
   expect(lines.filter((line) => line.includes("too old"))).toEqual([error, error]);
@@ -474,7 +474,7 @@ test("a member whose release is too old is refused with one error at each peer, 
   await cluster.clock.advance(1000);
   expect(has(a, "meanwhile")).toBe(false);
 
-  const welcome = { standing: "trusted", fence: undefined };
+  const welcome = { trust: "trusted", fence: undefined };
   expect(await restartAs(program)).toMatchObject([welcome, welcome]);
   expect(has(a, "meanwhile")).toBe(true);
 });

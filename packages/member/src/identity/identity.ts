@@ -7,7 +7,7 @@ import {
   type Random,
   type Term,
   type Timer,
-  type Wait,
+  type RpcTimeout,
 } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import { publishedDisk, supersedes } from "@quorate/datadir";
@@ -20,20 +20,20 @@ import { LostDisk } from "./fencing/lost-disk.ts";
 import { OwnFence } from "./fencing/own-fence.ts";
 import { RejoinWatch } from "./fencing/rejoin-watch.ts";
 import { hasDivergentWrites, haveDiverged, runsStart } from "./handshake/divergence.ts";
-import { Gate, type HeldMessage, type Passage } from "./handshake/gate.ts";
+import { Gate, type HeldMessage, type GateDecision } from "./handshake/gate.ts";
 import type { GuardedLink } from "./handshake/guarded-link.ts";
-import { type Greeting, Handshakes } from "./handshake/handshakes.ts";
+import { type HandshakeResult, Handshakes } from "./handshake/handshakes.ts";
 import { hasPublished, laterMembers, OwnHandshake } from "./handshake/own-handshake.ts";
 import type { PeerState } from "./handshake/peer-state.ts";
 import { BranchWatch } from "./split-brain/branch-watch.ts";
 import { ConflictHandler } from "./split-brain/conflict-handler.ts";
-import { Pause } from "./split-brain/pause.ts";
+import { RaftSuspension } from "./split-brain/raft-suspension.ts";
 import type { SelfStop } from "../stop-reason.ts";
 
 /** What this member knows about the disk and the process of another one. */
 export interface PeerFacts {
-  /** `foreign`: etcd. `fenced`: another disk or timeline, or a copy that is not safe yet. */
-  readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
+  /** `fenced`: another disk or timeline, or a copy that is not safe yet. */
+  readonly trust: "unknown" | "etcd" | "trusted" | "fenced";
   /** Why this member refuses it, or why it has fenced itself. */
   readonly fence: Fence | undefined;
   /** Whether it has another disk or timeline. Unlike the wait of a copy, this does not end automatically. */
@@ -76,7 +76,7 @@ function fenceOf({ handshake, conflict, hasStartedEmpty, outdated }: PeerState):
  */
 export class Identity {
   readonly branches: BranchWatch;
-  readonly pause: Pause;
+  readonly pause: RaftSuspension;
   readonly #context: CoreContext;
   readonly #link: GuardedLink;
   readonly #listener: IdentityListener;
@@ -108,7 +108,7 @@ export class Identity {
     const own = new OwnHandshake(context, random.u64(), () => this.fence);
     const handshakes = new Handshakes(context, link.transport, own, {
       onHandshake: (peer, handshake, report) => this.#onHandshake(peer, handshake, report),
-      onStrayHandshake: (handshake) => void this.branches.meet(handshake),
+      onStrayHandshake: (handshake) => void this.branches.onHandshake(handshake),
       onProgress: () => this.#onProgress(),
     });
     link.handshakes = handshakes;
@@ -124,13 +124,13 @@ export class Identity {
     this.#lostDisk = lostDisk;
     const mayHaveSuccessor = (): boolean => this.mayHaveSuccessor;
     this.#conflicts = new ConflictHandler(context, { handshakes, own, lostDisk }, { mayHaveSuccessor, onStop });
-    this.pause = new Pause(context.clock);
+    this.pause = new RaftSuspension(context.clock);
     this.branches = new BranchWatch(context, own, {
       onStop,
       onResume: (branchPeer) => {
         // Members that resume together could otherwise elect one of themselves, before they have heard their leader.
         if (branchPeer !== undefined && showsQuorum(branchPeer))
-          this.pause.begin(branchPeer.term - 1, context.machines.deadlines.lastMs);
+          this.pause.begin(branchPeer.term - 1, context.rpc.deadlines.lastMs);
         this.#onLifted();
       },
     });
@@ -188,7 +188,7 @@ export class Identity {
     const peer = this.#handshakes.find(id);
     if (peer === undefined)
       return {
-        standing: "unknown",
+        trust: "unknown",
         fence: undefined,
         hasConflict: false,
         handshake: undefined,
@@ -196,16 +196,10 @@ export class Identity {
         startsMs: [],
       };
     const { handshake, startsMs } = peer;
-    const standing = peer.isFenced
-      ? "fenced"
-      : handshake !== undefined
-        ? "trusted"
-        : peer.isForeign
-          ? "foreign"
-          : "unknown";
+    const trust = peer.isFenced ? "fenced" : handshake !== undefined ? "trusted" : peer.runsEtcd ? "etcd" : "unknown";
     const heardMs = peer.wasHeard ? this.#context.clock.nowMs() : peer.heardMs;
     return {
-      standing,
+      trust,
       fence: fenceOf(peer),
       hasConflict: peer.conflict !== undefined || peer.hasStartedEmpty,
       handshake,
@@ -215,15 +209,15 @@ export class Identity {
   }
 
   /** Exchanges handshakes with a member over a new connection. Another member may answer at its URLs. */
-  async ask(id: MemberId): Promise<Greeting> {
+  async call(id: MemberId): Promise<HandshakeResult> {
     await this.#applied;
-    return await this.#handshakes.ask(id, { over: "new" });
+    return await this.#handshakes.call(id, { over: "new" });
   }
 
   /** Exchanges handshakes with the process at `urls` over a new connection. @param id the member that is there. */
-  async greet(urls: readonly string[], wait?: Wait, id?: MemberId): Promise<Greeting> {
+  async exchangeHandshakes(urls: readonly string[], wait?: RpcTimeout, id?: MemberId): Promise<HandshakeResult> {
     await this.#applied;
-    return await this.#handshakes.greet(urls, { ...wait, over: "new" }, id);
+    return await this.#handshakes.exchangeHandshakes(urls, { ...wait, over: "new" }, id);
   }
 
   /** See `Branch.seedPeers`. */
@@ -233,12 +227,12 @@ export class Identity {
 
   /** Tells whether the member at `urls` may end this one by reporting its removal. Another branch may not. */
   async mayReportRemoval(urls: readonly string[]): Promise<boolean> {
-    const greeting = await this.greet(urls);
-    if (greeting.kind !== "handshake") return greeting.kind === "foreign";
+    const result = await this.exchangeHandshakes(urls);
+    if (result.kind !== "handshake") return result.kind === "unimplemented";
     const own = this.#own.for();
-    const { handshake } = greeting;
+    const { handshake } = result;
     // The peer must know of the removal. A missing member proves nothing, because the peer may be an older copy.
-    if (this.branches.meet(handshake) || handshake.about?.standing !== "removed") return false;
+    if (this.branches.onHandshake(handshake) || handshake.receiver?.membership !== "removed") return false;
     return !(runsStart(own) && haveDiverged(own, handshake) && hasDivergentWrites(own, handshake));
   }
 
@@ -260,12 +254,12 @@ export class Identity {
   }
 
   /** Decides about a message of another member. @param runId of its connection. */
-  check(message: Message, runId: string | undefined): Passage {
+  check(message: Message, runId: string | undefined): GateDecision {
     if (this.#phase === "applying") return "hold";
     // The reports of the others decide which leader may be followed.
     if (this.#phase === "asking" && !this.#fence.isUp) return "hold";
-    const passage = this.#gate.check(message, runId);
-    if (passage !== "pass") return passage;
+    const decision = this.#gate.check(message, runId);
+    if (decision !== "pass") return decision;
     if (this.branches.isStopped || !this.pause.lets(message)) return "drop";
     if (this.#fence.isUp) {
       this.#fence.onMessage(message);
@@ -298,7 +292,7 @@ export class Identity {
   #askWitness(urls: readonly string[]): void {
     this.#witnessesLeft += 1;
     this.#handshakes
-      .greet(urls)
+      .exchangeHandshakes(urls)
       .then(() => {
         this.#witnessesLeft -= 1;
         this.#onProgress();
@@ -311,7 +305,7 @@ export class Identity {
     const refused = this.#handshakes.all().filter(({ conflict, outdated }) => (conflict ?? outdated) !== undefined);
     this.#link.blocked = new Set(refused.map(({ id }) => id));
     if (this.#phase === "asking" && this.#witnessesLeft === 0 && this.#hasAsked()) this.#run();
-    this.#fence.review();
+    this.#fence.reconcile();
     this.#gate.release();
   }
 
@@ -341,21 +335,21 @@ export class Identity {
   }
 
   #onHandshake(peer: PeerState, handshake: Handshake, report: "no" | "first" | "later"): void {
-    const { left, options, storage } = this.#context;
+    const { cloneGuard, options, storage } = this.#context;
     if (peer.conflict !== undefined) return this.#onConflict(peer);
     // The machine of another branch may have joined this one.
-    if (!this.branches.isIdle) this.branches.meet(handshake);
-    if (handshake.about?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true)
-      left.onConfirmingPeer(handshake);
-    this.#fence.onKnownDisk(handshake.about?.disk);
-    const isSuperseded = supersedes(handshake.about?.disk, storage.identity.record.disk);
-    if (isSuperseded || handshake.about?.standing === "removed") this.#conflicts.review();
+    if (!this.branches.isIdle) this.branches.onHandshake(handshake);
+    if (handshake.receiver?.peerUrls.some((url) => options.advertisePeerUrls.includes(url)) === true)
+      cloneGuard.onConfirmingPeer(handshake);
+    this.#fence.onKnownDisk(handshake.receiver?.disk);
+    const isSuperseded = supersedes(handshake.receiver?.disk, storage.identity.record.disk);
+    if (isSuperseded || handshake.receiver?.membership === "removed") this.#conflicts.reconcile();
     if (report !== "no") this.#fence.onReport(handshake, report === "first", storage.identity.isFirstRun);
   }
 
   #onConflict(peer: PeerState): void {
     this.#link.blocked = new Set([...this.#link.blocked, peer.id]);
-    if (peer.handshake === undefined || !this.branches.meet(peer.handshake)) this.#conflicts.review();
+    if (peer.handshake === undefined || !this.branches.onHandshake(peer.handshake)) this.#conflicts.reconcile();
   }
 
   /** Called when a process has refused to start as the member `id`, because its directory is empty. */
@@ -372,14 +366,14 @@ export class Identity {
 
   onLeadChanged(lead: MemberId): void {
     if (lead !== noMember) this.#fence.onLeader();
-    this.branches.hurry();
+    this.branches.pollNow();
   }
 
   /** Called when all ports of a member are closed. */
   onGone(id: MemberId): void {
     const { lead, localId } = this.#context;
     this.#fence.onGone(id);
-    if (this.#phase === "running") this.#renewal.review();
+    if (this.#phase === "running") this.#renewal.reconcile();
     // The voters with lower IDs campaign first. Fetch their handshakes now, so that the election does not wait.
     if (id === lead)
       for (const other of this.#handshakes.urls.keys())
@@ -390,10 +384,10 @@ export class Identity {
     this.#gate.onTick();
     if (this.#phase === "applying") return;
     this.#handshakes.onTick();
-    this.#renewal.review();
+    this.#renewal.reconcile();
     this.#fence.onKnownDisk(publishedDisk(this.#context.storage.stateMachine, this.#context.localId));
-    this.#fence.review();
-    this.#adoption.review();
+    this.#fence.reconcile();
+    this.#adoption.reconcile();
     this.#rejoinWatch.onTick();
     this.branches.onTick();
     this.#lostDisk.onTick();

@@ -61,20 +61,20 @@ const changes = fc.record({
       (own) => [dropOf(own, { spans: [] })],
     ),
   }),
-  about: someOf({
-    ...{ standing: oneOf("removed", "unknown"), claim: oneOf("awaited", "none"), peerUrls: urls, disk },
+  receiver: someOf({
+    ...{ membership: oneOf("removed", "unknown"), claim: oneOf("awaited", "none"), peerUrls: urls, disk },
     ...{ isPublished: flag, isAwaitedInitialMember: flag, forcedAt: count, acknowledged: count },
   }),
 });
 
 /** Returns a handshake of a member with the receiver's log, with these changes. */
-function handshakeFor(own, { sender, branch, about }, serial) {
-  const known = { id: own.id, standing: "member", claim: "started", peerUrls: own.peerUrls, runId: own.runId };
+function handshakeFor(own, { sender, branch, receiver }, serial) {
+  const known = { id: own.id, membership: "member", claim: "started", peerUrls: own.peerUrls, runId: own.runId };
   const knowledge = { disk: own.disk, isPublished: true, isAwaitedInitialMember: false, forcedAt: 0, acknowledged: 0 };
   return {
     ...{ ...own, id: 9n, runId: "9.0", serial, name: "m9", peerUrls: [urlOf(9)], ...sender(own) },
     branch: { ...own.branch, ...branch(own) },
-    about: { ...known, ...knowledge, ...about(own) },
+    receiver: { ...known, ...knowledge, ...receiver(own) },
   };
 }
 
@@ -84,7 +84,7 @@ const ways = {
   handshake: (member, handshake) => member.answerIdentity(toJson({ handshake })),
   question: (member, against) => member.answerIdentity(toJson({ report: { against, met: [against] } })),
   order: (member, kept) => member.answerIdentity(toJson({ stop: { kept } })),
-  report: async (member, handshake) => member.identity.branches.meet(handshake, { isConfirmed: true }),
+  report: async (member, handshake) => member.identity.branches.onHandshake(handshake, { isConfirmed: true }),
 };
 const way = fc.constantFrom("handshake", "handshake", "handshake", "question", "report", "report", "order");
 const setups = fc.record({
@@ -132,7 +132,7 @@ test("a member that starts does not take the highest possible term from a handsh
   const member = await cluster.boot("m1");
   await cluster.clock.advance(100);
   const { term } = member;
-  const change = { sender: () => ({ term: Number.MAX_SAFE_INTEGER }), branch: none, about: none };
+  const change = { sender: () => ({ term: Number.MAX_SAFE_INTEGER }), branch: none, receiver: none };
   await cluster.settle(ways.handshake(member, handshakeFor(member.identity.lastHandshake(), change, 1)));
   await cluster.clock.advance(10_000);
   expect([cluster.node("m1").stopped, member.term]).toEqual([undefined, term]);
@@ -141,10 +141,10 @@ test("a member that starts does not take the highest possible term from a handsh
 test("a handshake with a field of another type is refused, and the member serves on", async () => {
   const cluster = await MemoryCluster.start(1);
   const member = cluster.node("m1").running;
-  const valid = handshakeFor(member.identity.lastHandshake(), { sender: none, branch: none, about: none }, 1);
+  const valid = handshakeFor(member.identity.lastHandshake(), { sender: none, branch: none, receiver: none }, 1);
   const { card } = JSON.parse(toJson({ handshake: valid }));
   const answerTo = (more) => cluster.settle(member.answerIdentity(JSON.stringify({ card: { ...card, ...more } })));
-  for (const name of ["id", "disk", "term", "lastIndex", "spans", "voters", "side", "about"])
+  for (const name of ["id", "disk", "term", "lastIndex", "spans", "voters", "side", "receiver"])
     for (const value of [null, -1, 0.5, "x", [null]]) expect(await answerTo({ [name]: value }), name).toBeUndefined();
   expect(await answerTo({})).toBeDefined();
   await cluster.settle(cluster.put(member, "k", "v"));

@@ -22,7 +22,7 @@ import { answerBatch, RenewalBatches } from "./renewal-batches.ts";
 import type { LeaseAnswer } from "../options.ts";
 import type { Isolation } from "../requests/isolation.ts";
 import type { Requests } from "../requests/requests.ts";
-import { Retries } from "../requests/retries.ts";
+import { RetryTimer } from "../requests/retry-timer.ts";
 
 /** With these errors, the lessor or its proposal has lost the leadership. */
 const leaderLosses: ReadonlySet<KvErrorCode> = new Set([
@@ -71,7 +71,7 @@ export class LeaseRequests {
   readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
   readonly #leadership: Pick<Leadership, "untilChange">;
   readonly #isolation: Pick<Isolation, "count">;
-  readonly #retries: Retries;
+  readonly #retryTimer: RetryTimer;
   readonly #batches: RenewalBatches;
   /** Number of lists of keys that other members wait for. */
   #lists = 0;
@@ -97,7 +97,7 @@ export class LeaseRequests {
     this.#requests = requests;
     this.#leadership = leadership;
     const canSucceed = (): boolean => context.lead !== noMember || lessor.isPrimary || !requests.isServing;
-    this.#retries = new Retries(context.scheduler, canSucceed);
+    this.#retryTimer = new RetryTimer(context.scheduler, canSucceed);
     this.#batches = new RenewalBatches(context, leadership);
     this.#keys = new Coalescer(context.scheduler);
     this.#leases = new Coalescer(context.scheduler);
@@ -198,7 +198,7 @@ export class LeaseRequests {
     signal: Pick<Signal, "aborted"> | undefined,
     startedMs: number = this.#context.clock.nowMs(),
   ): Promise<T | undefined> {
-    const { clock, requestTimeoutMs, directory } = this.#context;
+    const { clock, requestTimeoutMs, peerRpc } = this.#context;
     const lessor = this.#lessor;
     const endMs = startedMs + requestTimeoutMs;
     for (;;) {
@@ -216,13 +216,13 @@ export class LeaseRequests {
       const leader = this.#context.membership.get(this.#context.lead);
       if (leader !== undefined && leader.id !== this.#context.localId) {
         const leftMs = Math.max(1, endMs - clock.nowMs());
-        const asked = directory.lease(leader.peerUrls, path, request, leftMs);
+        const asked = peerRpc.lease(leader.peerUrls, path, request, leftMs);
         const answer = await this.#leadership.untilChange(asked).catch(() => undefined);
         if (answer?.status === 200 && typeof answer.body !== "string") return read(answer.body);
         if (answer?.status === 404) return undefined;
       }
       if (clock.nowMs() >= endMs) throw new KvError(this.#context.lead === noMember ? "noLeader" : "timeout");
-      await this.#retries.next(endMs, signal);
+      await this.#retryTimer.next(endMs, signal);
       if (signal?.aborted === true) throw new KvError("noLeader");
     }
   }

@@ -66,10 +66,10 @@ export class RenewalBatches {
   }
 
   async #send(ids: readonly LeaseId[]): Promise<readonly bigint[]> {
-    const { clock, directory, options } = this.#context;
+    const { clock, peerRpc, options } = this.#context;
     const leader = this.#leader;
     if (leader === undefined || ids.length === 1) return [];
-    const asked = directory.lease(leader.peerUrls, leasePaths.renewBatch, encode(ids), options.electionMs);
+    const asked = peerRpc.lease(leader.peerUrls, leasePaths.renewBatch, encode(ids), options.electionMs);
     const answer = await this.#leadership.untilChange(asked).catch(() => undefined);
     if (answer?.status === 404) this.#unsupported = { leader: leader.id, untilMs: clock.nowMs() + unsupportedMs };
     if (answer?.status !== 200 || typeof answer.body === "string") return [];

@@ -4,7 +4,7 @@ import { type Entry, isConfChange, type Message, MessageType, type Ready, type S
 import type { Applier } from "../applying/applier.ts";
 import type { ChangeQueue } from "../membership/3-proposal/change-queue.ts";
 import type { RunningContext } from "../context.ts";
-import type { ElectionPause } from "../elections/election-pause.ts";
+import type { ElectionTracker } from "../elections/election-tracker.ts";
 import type { Effect } from "../applying/effects.ts";
 import type { FirstElection } from "../elections/first-election.ts";
 import { ForwardedChanges } from "../membership/3-proposal/forwarded-changes.ts";
@@ -28,7 +28,7 @@ export interface LoopParts {
   readonly snapshots: Snapshots;
   readonly changes: ChangeQueue;
   readonly clusterVersion: { check(): void; onApplied(): void };
-  readonly election: ElectionPause;
+  readonly election: ElectionTracker;
   readonly firstElection: FirstElection;
   readonly leaders: LeaderMonitor;
   readonly leadership: Leadership;
@@ -300,7 +300,7 @@ export class Loop {
     const { context, snapshots } = this.#parts;
     context.node.reportUnreachable(to);
     // Otherwise its handshake is still on its way.
-    if (context.identity.peer(to).standing !== "unknown") snapshots.dropJointEntries();
+    if (context.identity.peer(to).trust !== "unknown") snapshots.dropJointEntries();
   }
 
   #startInstall(ready: Ready, snapshot: Snapshot): void {

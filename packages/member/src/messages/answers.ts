@@ -1,16 +1,16 @@
-/** Answers the questions of other machines. */
+/** Answers the calls of other machines. */
 import { KvError, ProtoError } from "@quorate/api";
 import { fromHex } from "@quorate/base";
 import { checkedPeerUrls, isPendingVoter, toJson } from "@quorate/datadir";
 import {
   type InitKind,
-  type OrderKind,
+  type AdminMethod,
   type ParsedRequest,
   parseRequest,
-  type QuestionKind,
+  type RpcMethod,
   type RequestOf,
   type ResponseOf,
-} from "../peer-rpc/questions.ts";
+} from "../peer-rpc/methods.ts";
 import { reach } from "../peer-rpc/reach.ts";
 import type { PeerCaller } from "../options.ts";
 import { SeedPeerWatch } from "../controllers/seed-peers/seed-peer-watch.ts";
@@ -22,25 +22,25 @@ import { divergentWritesOf } from "../identity/split-brain/divergent-writes.ts";
 import { termsOf, whyDistrusted } from "../controllers/joining/admission.ts";
 import type { MemberParts } from "../parts.ts";
 
-/** Undefined if this member cannot answer, because it stops, or because the question is for another one. */
-type Response<Kind extends QuestionKind> = ResponseOf<Kind> | undefined;
+/** Undefined if this member cannot answer, because it stops, or because the call is for another one. */
+type Response<Kind extends RpcMethod> = ResponseOf<Kind> | undefined;
 
-type Call<Kind extends QuestionKind> = (
+type Call<Kind extends RpcMethod> = (
   request: RequestOf<Kind>,
   parts: MemberParts,
   caller: PeerCaller,
 ) => Promise<Response<Kind>> | Response<Kind>;
 
-type MemberKind = Exclude<QuestionKind, InitKind>;
+type MemberKind = Exclude<RpcMethod, InitKind>;
 
 /**
  * Who may send a kind of request. `anyone` is each caller that the peer port accepts, which may include clients.
  * The other kinds need the rights of a member.
  */
-type Senders<Kind extends QuestionKind> = "anyone" | { readonly refusal: (why: string) => Response<Kind> };
+type Senders<Kind extends RpcMethod> = "anyone" | { readonly refusal: (why: string) => Response<Kind> };
 
-/** The orders of `quorate recover`. */
-const operators: Senders<OrderKind> = { refusal: (why) => ({ kind: "refused", why }) };
+/** The admin calls of `quorate recover`. */
+const operators: Senders<AdminMethod> = { refusal: (why) => ({ kind: "refused", why }) };
 
 const senders: { readonly [Kind in MemberKind]: Senders<Kind> } = {
   // A machine sends these before the cluster knows its certificate.
@@ -84,23 +84,23 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
   },
   conflictingPeer: async (request, { context }) => {
     const urls = checkedPeerUrls(request.urls);
-    if (request.clusterId === context.clusterId && urls !== undefined) await context.identity.greet(urls);
+    if (request.clusterId === context.clusterId && urls !== undefined) await context.identity.exchangeHandshakes(urls);
     return {};
   },
-  find: (joiner, { replacement }) => replacement.find(joiner),
-  rejoin: (joiner, { replacement }, caller) => replacement.decide(joiner, caller),
-  report: async (request, { blocked, context, recovery, replacement, commandLine }, caller) => {
+  find: (joiner, { rejoinHandler }) => rejoinHandler.find(joiner),
+  rejoin: (joiner, { rejoinHandler }, caller) => rejoinHandler.decide(joiner, caller),
+  report: async (request, { blocked, context, recovery, rejoinHandler, commandLine }, caller) => {
     const { against, joiner, confirm, from, met, trust } = request;
     const { branches } = context.identity;
-    if (against !== undefined && met !== undefined) branches.meet(against);
-    for (const other of met?.slice(0, passedMax) ?? []) branches.meet(other, { isPassedOn: true });
+    if (against !== undefined && met !== undefined) branches.onHandshake(against);
+    for (const other of met?.slice(0, passedMax) ?? []) branches.onHandshake(other, { isPassedOn: true });
     if (commandLine instanceof SeedPeerWatch) commandLine.onAsked(from ?? []);
     const isConfirmed = confirm === true && (await recovery.isConfirmed());
     const handshake = await context.identity.handshake();
     if (handshake === undefined) return undefined;
     const { connected, recoversFrom } = recovery;
     const members = context.membership.list();
-    const finding = joiner && replacement.find(joiner);
+    const finding = joiner && rejoinHandler.find(joiner);
     if (joiner !== undefined && finding !== undefined) blocked.onAsked(joiner, finding);
     const refusal = caller.kind === "client" ? whyDistrusted(termsOf(context.storage.stateMachine), caller) : undefined;
     const divergentWrites =
@@ -144,11 +144,11 @@ const calls: { readonly [Kind in MemberKind]: Call<Kind> } = {
   reach: (request, { context }) => {
     const urls = checkedPeerUrls(request.urls);
     const isOwn = request.clusterId === context.clusterId;
-    return isOwn && urls !== undefined ? reach(context.machines, urls, request.token) : undefined;
+    return isOwn && urls !== undefined ? reach(context.rpc, urls, request.token) : undefined;
   },
 };
 
-const isForMember = (question: ParsedRequest): question is ParsedRequest<MemberKind> => question.kind in calls;
+const isForMember = (parsed: ParsedRequest): parsed is ParsedRequest<MemberKind> => parsed.kind in calls;
 
 function answer<Kind extends MemberKind>(
   { kind, request }: ParsedRequest<Kind>,
@@ -169,10 +169,10 @@ export async function answerIdentityCall(
   body: string,
   caller: PeerCaller,
 ): Promise<string | undefined> {
-  const question = parseRequest(body);
-  if (question === undefined || !isForMember(question)) return undefined;
+  const parsed = parseRequest(body);
+  if (parsed === undefined || !isForMember(parsed)) return undefined;
   try {
-    return toJson((await answer(question, parts, caller)) ?? {});
+    return toJson((await answer(parsed, parts, caller)) ?? {});
   } catch (error) {
     if (error instanceof KvError) return toJson({ kind: "wait", reason: error.explanation ?? error.message });
     if (error instanceof ProtoError) return undefined;

@@ -72,10 +72,10 @@ export class IncomingMessages {
     const fault = messageFault(message, this.#contextFor(channel, runId), isContentChecked);
     if (fault !== undefined) return this.#refuse(message, fault);
     const { context, loop } = this.#parts;
-    const passage = context.identity.check(message, runId);
-    if (passage === "hold") this.#hold(message, channel, runId);
+    const decision = context.identity.check(message, runId);
+    if (decision === "hold") this.#hold(message, channel, runId);
     else {
-      if (passage === "pass") loop.step(message);
+      if (decision === "pass") loop.step(message);
       this.#removeUnused(message);
     }
     return undefined;

@@ -34,7 +34,7 @@ export interface Branch {
   readonly removedMembers: readonly MemberId[];
   /** The sender's `--peers`, and the peer URLs of the members that answer there. Undefined with etcd's flags. */
   readonly seedPeers: readonly string[] | undefined;
-  /** See `left-urls.ts`. */
+  /** See `clone-guard.ts`. */
   readonly leftUrls: readonly string[];
   readonly isStopped: boolean;
   /**

@@ -1,8 +1,8 @@
 /** Turns what running members tell each other into the facts for `remedyFor`. */
-import type { Holder } from "@quorate/api";
+import type { DataCopy } from "@quorate/api";
 import { type Handshake, isEmpty } from "./handshake.ts";
 
-export interface HandshakeHolder extends Holder {
+export interface HandshakeHolder extends DataCopy {
   readonly handshake: Handshake;
 }
 

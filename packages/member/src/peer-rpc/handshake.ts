@@ -20,9 +20,9 @@ import {
 import { type Branch, branchSchema } from "./branch.ts";
 
 /** What the sender of a handshake knows about its receiver. */
-export interface Knowledge {
+export interface ViewOfReceiver {
   readonly id: MemberId;
-  readonly standing: "member" | "removed" | "unknown";
+  readonly membership: "member" | "removed" | "unknown";
   /**
    * Whether the sender has a member with the ID of the receiver, or with its name and a URL of it. `started`: that member has
    * published. `awaited`: it is one of the first members, and has not.
@@ -77,7 +77,7 @@ export interface Handshake extends LogSummary {
   readonly fenceKind: FenceKind | undefined;
   readonly branch: Branch;
   /** Undefined if the sender does not know who is at the URL that it calls. */
-  readonly about: Knowledge | undefined;
+  readonly receiver: ViewOfReceiver | undefined;
 }
 
 /** Tells whether the log has no entry of a leader. The first entries of a cluster have the term 1. */
@@ -113,9 +113,9 @@ const diskSchema: JsonSchema<Incarnation> = object({
 
 export const positionSchema: JsonSchema<EntryPosition> = object({ term: count, index: count });
 
-const knowledgeSchema: JsonSchema<Knowledge> = object({
+const knowledgeSchema: JsonSchema<ViewOfReceiver> = object({
   id: memberId,
-  standing: v.pipe(v.string(), v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
+  membership: v.pipe(v.string(), v.fallback(v.picklist(["member", "removed", "unknown"]), "unknown")),
   claim: v.pipe(v.string(), v.fallback(v.picklist(["started", "awaited", "none"]), "none")),
   peerUrls: strings,
   runId: v.string(),
@@ -159,7 +159,7 @@ export const handshakeSchema: JsonSchema<Handshake> = v.pipe(
     fence: maybe(v.string()),
     fenceKind: v.optional(v.string(), ""),
     branch: branchSchema,
-    about: maybe(knowledgeSchema),
+    receiver: maybe(knowledgeSchema),
   }),
   v.transform((handshake) => ({
     ...handshake,

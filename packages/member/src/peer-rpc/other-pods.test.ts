@@ -5,7 +5,7 @@ const urlOf = (host) => `http://${host}:2380`;
 const reportsOf = (host, peerUrls = [urlOf(host)]) => [
   { kind: "waiting", peerUrls },
   { kind: "member", handshake: { peerUrls } },
-  { kind: "foreign", members: [{ peerUrls }] },
+  { kind: "etcd", members: [{ peerUrls }] },
 ];
 
 test.each([

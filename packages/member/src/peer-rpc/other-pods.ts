@@ -8,7 +8,7 @@ import type { Report } from "./reports.ts";
 /** Returns the peer URLs that the sender may have. A member of etcd does not say which of the listed members it is. */
 function possibleUrls(report: Report): readonly string[] {
   if (report.kind === "silent") return [];
-  if (report.kind === "foreign") return report.members.flatMap(({ peerUrls }) => peerUrls);
+  if (report.kind === "etcd") return report.members.flatMap(({ peerUrls }) => peerUrls);
   return report.kind === "member" ? report.handshake.peerUrls : report.peerUrls;
 }
 

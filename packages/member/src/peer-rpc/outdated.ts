@@ -5,13 +5,13 @@
  * messages. Without a word about the cause, all three would look healthy, and m1 would serve no write. Such a peer must
  * not pass as etcd either, because then nobody would check its disk.
  */
-import type { MemberId, Unknown } from "@quorate/base";
+import type { MemberId, NoResponse } from "@quorate/base";
 import { isTooOld } from "@quorate/base/release";
 import * as v from "valibot";
 import { fromJson, maybe, memberId, object } from "@quorate/datadir";
 
-/** The result of a question that a member of such a release has answered. */
-export interface OutdatedAnswer extends Unknown {
+/** The result of a call that a member of such a release has answered. */
+export interface OutdatedAnswer extends NoResponse {
   readonly outdatedId: MemberId;
 }
 

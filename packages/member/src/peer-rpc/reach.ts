@@ -1,25 +1,25 @@
 /** Calls a machine that runs no member yet. */
 import { KvError } from "@quorate/api";
-import { isLoopbackUrl, whyUnanswered } from "@quorate/base";
-import type { Machines } from "./machines.ts";
-import type { Reach } from "./questions.ts";
+import { isLoopbackUrl, rpcFailureText } from "@quorate/base";
+import type { PeerRpcClient } from "./client.ts";
+import type { ReachabilityResult } from "./methods.ts";
 
-export const reached: Reach = { why: "", isLate: false };
+export const reached: ReachabilityResult = { why: "", isLate: false };
 
 /** Tells whether the machine with `token` answers at each of `urls`. */
-export async function reach(machines: Machines, urls: readonly string[], token: string): Promise<Reach> {
-  const results = urls.map(async (url): Promise<Reach> => {
-    const result = await machines.ask([url], "joiner", {}, { over: "new" });
+export async function reach(rpc: PeerRpcClient, urls: readonly string[], token: string): Promise<ReachabilityResult> {
+  const results = urls.map(async (url): Promise<ReachabilityResult> => {
+    const result = await rpc.call([url], "joiner", {}, { over: "new" });
     if (result.kind === "answer" && result.value.token === token) return reached;
-    const isOther = result.kind === "answer" || result.kind === "foreign";
-    const why = isOther ? "another program answers there" : whyUnanswered(result).slice(0, 120);
+    const isOther = result.kind === "answer" || result.kind === "unimplemented";
+    const why = isOther ? "another program answers there" : rpcFailureText(result).slice(0, 120);
     return { why: `${url}: ${why}`, isLate: result.kind === "unknown" && result.isLate };
   });
   return (await Promise.all(results)).find(({ why }) => why !== "") ?? reached;
 }
 
 /** The refusal of a join. Its detail `late` says that only deadlines have passed. @param failures whole sentences. */
-export function unreachableError(failures: readonly Reach[]): KvError {
+export function unreachableError(failures: readonly ReachabilityResult[]): KvError {
   const advice =
     "Nothing was changed. Check --initial-advertise-peer-urls, --listen-peer-urls, the peer certificates and the firewall.";
   return new KvError("changeRefused", {

@@ -64,16 +64,16 @@ export interface MemberReport {
   readonly callers: readonly MemberId[];
   /** The members to which it has a connection. */
   readonly connected: readonly MemberId[];
-  /** A quorum has just confirmed its state. False unless the question asks for that. */
+  /** A quorum has just confirmed its state. False unless the request asks for that. */
   readonly isConfirmed: boolean;
   readonly isPendingVoter: boolean;
   /** The member from which a running `quorate recover` continues, or 0. */
   readonly recoversFrom: MemberId;
-  /** What it knows about the joiner in the question. */
+  /** What it knows about the joiner in the request. */
   readonly finding: JoinerStatus | undefined;
-  /** Why the member accepts no orders from the caller. The report then names no keys. */
+  /** Why the member accepts no admin calls from the caller. The report then names no keys. */
   readonly refusal?: string | undefined;
-  /** Its writes that the member `against` in the question lacks, if they are of different timelines. */
+  /** Its writes that the member `against` in the request lacks, if they are of different timelines. */
   readonly divergentWrites: DivergentWrites | undefined;
   /** The members of other branches that the sender remembers. Empty in the answer to a member. */
   readonly divergedMembers: readonly DivergedMember[];
@@ -86,12 +86,15 @@ export type Report =
   | WaitingReport
   | MemberReport
   /** A member of etcd, which tells only its members. */
-  | ({ readonly kind: "foreign" } & RemoteCluster)
+  | ({ readonly kind: "etcd" } & RemoteCluster)
   /** `isUnknown`: a member may run there. Otherwise the port is closed, or belongs to another program. */
   | { readonly kind: "silent"; readonly why: string; readonly isUnknown: boolean };
 
 /** A report, with the URL that was asked. The same process has answered at the `aliases`. */
-export type At<One extends Report = Report> = One & { readonly url: string; readonly aliases?: readonly string[] };
+export type ReportFromUrl<One extends Report = Report> = One & {
+  readonly url: string;
+  readonly aliases?: readonly string[];
+};
 
 export interface ReportRequest {
   readonly joiner?: JoinerInfo;
@@ -160,9 +163,10 @@ export const reportSchema: JsonSchema<WaitingReport | MemberReport> = v.union([
 ]);
 
 export const ofKind = <Kind extends Report["kind"]>(
-  reports: readonly At[],
+  reports: readonly ReportFromUrl[],
   kind: Kind,
-): Extract<At, { kind: Kind }>[] => reports.filter((one): one is Extract<At, { kind: Kind }> => one.kind === kind);
+): Extract<ReportFromUrl, { kind: Kind }>[] =>
+  reports.filter((one): one is Extract<ReportFromUrl, { kind: Kind }> => one.kind === kind);
 
 /** The members of one cluster that have answered. */
 export interface SeenCluster {
@@ -170,9 +174,9 @@ export interface SeenCluster {
   readonly urls: readonly string[];
 }
 
-export function clustersIn(reports: readonly At[]): SeenCluster[] {
+export function clustersIn(reports: readonly ReportFromUrl[]): SeenCluster[] {
   const urls = new Map<bigint, string[]>();
-  for (const one of [...ofKind(reports, "member"), ...ofKind(reports, "foreign")]) {
+  for (const one of [...ofKind(reports, "member"), ...ofKind(reports, "etcd")]) {
     const { clusterId } = one.kind === "member" ? one.handshake : one;
     urls.set(clusterId, [...(urls.get(clusterId) ?? []), one.url]);
   }

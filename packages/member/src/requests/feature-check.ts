@@ -70,8 +70,8 @@ export class FeatureCheck {
     feature: Feature,
     deadlineMs: number | undefined,
   ): Promise<Obstacle | undefined> {
-    const { machines } = this.#context;
-    const result = await machines.versions(peerUrls, machines.whileClientWaits(deadlineMs));
+    const { rpc } = this.#context;
+    const result = await rpc.versions(peerUrls, rpc.whileClientWaits(deadlineMs));
     if (result.kind !== "answer") return silent;
     const answer = result.value;
     const version = parseVersion(result.value.server);

@@ -1,6 +1,6 @@
 import { noMember } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
-import type { ElectionPause } from "../elections/election-pause.ts";
+import type { ElectionTracker } from "../elections/election-tracker.ts";
 import type { Requests } from "./requests.ts";
 
 export type IsolationState = "connected" | "leaderless" | "catching-up";
@@ -30,14 +30,14 @@ export class Isolation {
   /** Called at each tick of an isolation, and at the first one after it. */
   listener: (() => void) | undefined;
   readonly #context: MemberContext;
-  readonly #election: Pick<ElectionPause, "isRunning">;
+  readonly #election: Pick<ElectionTracker, "isRunning">;
   readonly #requests: Pick<Requests, "linearizable" | "proposals" | "reads">;
   #probe: "due" | "running" | "passed" = "due";
   #readMs = Number.POSITIVE_INFINITY;
 
   constructor(
     context: MemberContext,
-    election: Pick<ElectionPause, "isRunning">,
+    election: Pick<ElectionTracker, "isRunning">,
     requests: Pick<Requests, "linearizable" | "proposals" | "reads">,
   ) {
     this.#context = context;

@@ -22,7 +22,7 @@ import { firstWithoutV2Requests, isProvisional } from "../member-versions.ts";
 import { JointGuard } from "../membership/3-proposal/joint-guard.ts";
 import type { Requests } from "../requests/requests.ts";
 import { SentSnapshots } from "./sent-snapshots.ts";
-import { Transfers } from "./transfers.ts";
+import { CatchUpTracker } from "./catch-up-tracker.ts";
 
 /** Maximum number of snapshots that are sent at the same time. */
 const sendsMax = 16;
@@ -76,7 +76,7 @@ class ReceivedSnapshots {
  */
 export class Snapshots {
   readonly jointGuard: JointGuard;
-  readonly transfers: Transfers;
+  readonly catchUps: CatchUpTracker;
   readonly #context: MemberContext;
   readonly #sinks: Set<DatabaseSink> = new Set();
   readonly #applier: Applier;
@@ -107,7 +107,7 @@ export class Snapshots {
     this.#applier = applier;
     this.#proposals = proposals;
     this.jointGuard = new JointGuard(context);
-    this.transfers = new Transfers(context, this.jointGuard);
+    this.catchUps = new CatchUpTracker(context, this.jointGuard);
     this.#sendLog = new LogLimit(context.logger, context.clock);
     this.#lastIndex = context.storage.initial.snapshotIndex;
     const { downgrade, membership } = context.storage.stateMachine;
@@ -119,7 +119,7 @@ export class Snapshots {
   /** Returns a snapshot for a follower. `send` adds the database later. */
   forFollower(to: MemberId): Snapshot | undefined {
     if (this.#sent.sending >= sendsMax || this.#applier.applied === 0) return undefined;
-    if (this.transfers.isPaused(to) || !this.jointGuard.allowsSnapshot(to)) return undefined;
+    if (this.catchUps.isPaused(to) || !this.jointGuard.allowsSnapshot(to)) return undefined;
     return { data: emptyBytes, metadata: this.#metadata() };
   }
 
@@ -286,7 +286,7 @@ export class Snapshots {
       if (backend !== storage.backend) throw new AbortError("the state was replaced by a snapshot of another leader");
       if (!this.jointGuard.allowsSnapshot(message.to)) throw new AbortError("the configuration has become joint");
       const database = backend.snapshot();
-      this.transfers.onSending(message.to, this.#applier.applied, database);
+      this.catchUps.onSending(message.to, this.#applier.applied, database);
       const chunks = (): AsyncIterable<Uint8Array> => database.chunks(sendChunkBytes);
       const snapshot: Snapshot = {
         data: encodeV2Store(storage.stateMachine.membership),
@@ -304,8 +304,8 @@ export class Snapshots {
   /** Called when a snapshot was sent or has failed. */
   onSent(to: MemberId, ok: boolean, failure: SnapshotFailure = { kind: "failing", text: "it is not connected" }): void {
     this.#sent.end(to, ok, this.#context.clock.nowMs());
-    if (ok) this.transfers.onArrived(to);
-    else this.transfers.onFailed(to, failure);
+    if (ok) this.catchUps.onArrived(to);
+    else this.catchUps.onFailed(to, failure);
     this.#context.node.reportSnapshot(to, ok);
   }
 
@@ -368,10 +368,10 @@ export class Snapshots {
     if (this.hasJointEntries && this.#context.node.pendingSnapshotIndex === 0 && !this.#applier.isInEntry)
       this.onApplied(this.#applier.applied);
     this.#watchReserve();
-    if (this.transfers.onTick()) this.#nextPurgeMs = 0;
+    if (this.catchUps.onTick()) this.#nextPurgeMs = 0;
     if (this.#purging !== undefined || clock.nowMs() < this.#nextPurgeMs) return;
     this.#nextPurgeMs = clock.nowMs() + purgeIntervalMs;
-    this.#purging = storage.purge(this.#purgedSegments, this.transfers.retainedIndex).then(
+    this.#purging = storage.purge(this.#purgedSegments, this.catchUps.retainedIndex).then(
       (more) => {
         this.#purging = undefined;
         // Clients can write faster than one segment per second.

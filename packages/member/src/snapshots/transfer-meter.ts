@@ -1,8 +1,8 @@
 import type { Transfer, TransferObstacle } from "@quorate/api";
 import type { SnapshotFailure } from "@quorate/base";
 
-/** Rates are measured over this time. Buffers make a transfer move in bursts, so a verdict needs the shorter time. */
-const windowMs = { max: 30_000, verdict: 10_000 } as const;
+/** Rates are measured over this time. Buffers make a transfer move in bursts, so a decision needs the shorter time. */
+const windowMs = { max: 30_000, decision: 10_000 } as const;
 /** A smaller growth of the backlog is within the precision of the counters. */
 const growthBytesMin = 1024 * 1024;
 /** A member that stores nothing for this time is blocked. */
@@ -70,7 +70,7 @@ export class TransferMeter {
     const gainedBytes = leftBytes(first) - leftBytes(last);
     const isRepeating = this.#failures > 1 && !hasDatabase && position.sentBytes <= this.#furthestBytes + bufferedBytes;
     let obstacle: TransferObstacle = "";
-    if (last.atMs - first.atMs >= windowMs.verdict && -gainedBytes >= growthBytesMin) obstacle = "outrun";
+    if (last.atMs - first.atMs >= windowMs.decision && -gainedBytes >= growthBytesMin) obstacle = "outrun";
     // While a database travels, the transport notices a standstill, and reports a failure.
     const shouldMove = position.phase === "entries" || (position.phase === "waiting" && this.#failures === 0);
     if (shouldMove && nowMs - last.atMs >= blockedMs) obstacle = "blocked";

@@ -16,7 +16,7 @@ import { decodeMessage, encodeMessage, type Message } from "@quorate/raft";
 import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { ownFeatures, Storage } from "@quorate/datadir";
 import { openMember } from "@quorate/machine";
-import type { ClusterDirectory, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
+import type { PeerRpcPort, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
 import { Member } from "../member.ts";
 import { patientCaller, type WriteCaller } from "../requests/caller.ts";
 import type { MemberStopReason } from "../stop-reason.ts";
@@ -155,7 +155,7 @@ export class MemoryCluster {
       random: new SeededRandom(this.#random.below(2 ** 32)),
       disk: node.disk,
       logger: this.#logger,
-      directory: this.#directory(node),
+      peerRpc: this.#peerRpc(node),
     };
     let storage: Storage | undefined;
     let failure: unknown;
@@ -278,7 +278,7 @@ export class MemoryCluster {
     });
   }
 
-  #directory(from: Node): ClusterDirectory {
+  #peerRpc(from: Node): PeerRpcPort {
     const at = (urls: readonly string[]): Member | undefined => {
       const to = [...this.nodes.values()].find(({ url, member }) => member !== undefined && urls.includes(url));
       return to !== undefined && this.#reaches(from, to) && this.#reaches(to, from) ? to.member : undefined;

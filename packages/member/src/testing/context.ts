@@ -1,6 +1,6 @@
 import { deadlinesFor, type MemberId, newScheduler, noMember, silentLogger, TaskGroup } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
-import { Machines } from "../peer-rpc/machines.ts";
+import { PeerRpcClient } from "../peer-rpc/client.ts";
 import type { MemberContext } from "../context.ts";
 
 /** The fields of a context that a test needs. Their values may be partial too. */
@@ -15,7 +15,7 @@ export type ContextFields = Partial<Omit<MemberContext, "options" | "membership"
 /** Returns a context for the test of one part of a member. Fields that are neither given nor set here are missing. */
 export function partialContext(fields: ContextFields): MemberContext {
   const clock = fields.clock ?? new VirtualClock();
-  let machines: Machines | undefined;
+  let rpc: PeerRpcClient | undefined;
   const fail =
     fields.fail ??
     ((error: unknown): never => {
@@ -25,10 +25,10 @@ export function partialContext(fields: ContextFields): MemberContext {
     localId: 1n as MemberId,
     clock,
     scheduler: newScheduler(clock),
-    // A test may change the options before the first question.
-    get machines() {
-      machines ??= new Machines({ clock, directory: fields.directory }, deadlinesFor(fields.options ?? {}));
-      return machines;
+    // A test may change the options before the first call.
+    get rpc() {
+      rpc ??= new PeerRpcClient({ clock, peerRpc: fields.peerRpc }, deadlinesFor(fields.options ?? {}));
+      return rpc;
     },
     logger: silentLogger,
     lead: noMember,

@@ -13,7 +13,7 @@ import { NodeClock, NodeDisk } from "@quorate/platform";
 import { Storage } from "@quorate/datadir";
 import { openMember } from "@quorate/machine";
 import { type Scope, waitFor } from "../../../../tests/support/index.ts";
-import type { ClusterDirectory, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+import type { PeerRpcPort, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
 import { Member } from "../member.ts";
 import type { MemberStopReason } from "../stop-reason.ts";
 
@@ -59,7 +59,7 @@ const noPeers: PeerLink = {
 
 const unreachable = (): Promise<never> => Promise.reject(new Error("no member answers"));
 
-const noDirectory: ClusterDirectory = {
+const noDirectory: PeerRpcPort = {
   members: () => Promise.resolve({ kind: "closed" }),
   versions: () => Promise.resolve({ kind: "closed" }),
   identity: () => Promise.resolve({ kind: "closed" }),
@@ -134,7 +134,7 @@ export class GoldenBoot {
       random: new SeededRandom(1),
       disk: new NodeDisk(),
       logger: this.logger,
-      directory: noDirectory,
+      peerRpc: noDirectory,
     };
   }
 

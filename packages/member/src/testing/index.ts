@@ -1,5 +1,5 @@
 /** Helpers and inner parts, for tests of other packages. */
-export { decideOnSeedPeer } from "../controllers/seed-peers/verdict.ts";
+export { decideOnSeedPeer } from "../controllers/seed-peers/decision.ts";
 export { MemoryCluster, Node } from "./cluster.ts";
 export { changedDatabase, databaseOf } from "./databases.ts";
 export {

@@ -18,10 +18,10 @@ import {
 import { findOperation, RequestIds } from "@quorate/datadir";
 import type { MemberContext } from "../context.ts";
 import type { NotReady, Readiness } from "../membership/facts/readiness.ts";
-import { type DecisionParts, Decisions } from "../controllers/operations/decisions.ts";
+import { type OperationRequestParts, OperationRequestHandler } from "../controllers/operations/request-handler.ts";
 import { OperationDriver } from "../controllers/operations/driver.ts";
 import { LeaderLog } from "../controllers/operations/leader-log.ts";
-import type { ClusterDirectory } from "../options.ts";
+import type { PeerRpcPort } from "../options.ts";
 import { partialContext } from "./context.ts";
 
 const urlOf = (name: string): string => `http://${name}:2380`;
@@ -76,7 +76,7 @@ export const downPeer: Partial<Peer> = {
 const unstarted: Peer = { ...running, ...downPeer, program: "unknown", whyNotReady: notReady.unstarted };
 
 type Entry = Uint8Array | ConfChange | ConfChangeV2;
-type Answer = Awaited<ReturnType<ClusterDirectory["identity"]>>;
+type Answer = Awaited<ReturnType<PeerRpcPort["identity"]>>;
 
 /**
  * The parts of the leader m1 that execute operations, with real replicated state but without Raft and other members. The
@@ -94,9 +94,9 @@ export class ScriptedLeader {
   };
   readonly stateMachine: StateMachine;
   readonly context: MemberContext & { lead: MemberId };
-  readonly parts: DecisionParts;
+  readonly parts: OperationRequestParts;
   readonly driver: OperationDriver;
-  readonly decisions: Decisions;
+  readonly requestHandler: OperationRequestHandler;
   /** The last entry of each member that Raft knows, and the databases that are being sent. By name. */
   readonly matches: Map<string, number> = new Map();
   readonly sentBytes: Map<string, { done: number; total: number }> = new Map();
@@ -141,9 +141,9 @@ export class ScriptedLeader {
       return successors[0];
     };
     this.driver = new OperationDriver(this.context, log, readiness as Readiness, { beginTransfer });
-    const transfers = { reportOn: () => undefined, progressOf: (id: MemberId) => this.sentBytes.get(this.#nameOf(id)) };
-    this.parts = { driver: this.driver, log, readiness: readiness as Readiness, transfers };
-    this.decisions = new Decisions(this.context, this.parts);
+    const catchUps = { reportOn: () => undefined, progressOf: (id: MemberId) => this.sentBytes.get(this.#nameOf(id)) };
+    this.parts = { driver: this.driver, log, readiness: readiness as Readiness, catchUps };
+    this.requestHandler = new OperationRequestHandler(this.context, this.parts);
   }
 
   #context(): MemberContext {
@@ -163,10 +163,10 @@ export class ScriptedLeader {
     const identity = {
       peer: (id: MemberId) => {
         const { program } = this.#peerOf(id);
-        if (program === "quorate") return { standing: "trusted", handshake: { features: ["operations"] } };
-        return { standing: program === "etcd" ? "foreign" : "unknown" };
+        if (program === "quorate") return { trust: "trusted", handshake: { features: ["operations"] } };
+        return { trust: program === "etcd" ? "etcd" : "unknown" };
       },
-      greet: async (urls: readonly string[]) => {
+      exchangeHandshakes: async (urls: readonly string[]) => {
         const name = hostOf(urls);
         this.greeted.push(name);
         const { answers, applied } = this.peer(name);
@@ -183,7 +183,7 @@ export class ScriptedLeader {
       ...{ clock, options, localId, clusterId, node, lead: localId, membership: stateMachine.membership },
       storage: { stateMachine, identity: { record: { peers: new Map() } } },
       identity: identity as never,
-      directory: { identity: post } as ClusterDirectory,
+      peerRpc: { identity: post } as PeerRpcPort,
       link: {
         dialError: () => undefined,
         activeSince: (id: MemberId) => Number(id !== localId && this.#peerOf(id).isConnected),
@@ -255,7 +255,7 @@ export class ScriptedLeader {
 
   /** Stores the operation `op`, and takes no step. */
   begin(edits: MemberEdit[], more: Partial<ApplyRequest> = {}): void {
-    this.decisions.start(request(edits, more));
+    this.requestHandler.start(request(edits, more));
     this.apply();
   }
 

@@ -1,4 +1,4 @@
-import { hexId, RepeatFilter, TaskGroup, errorText } from "@quorate/base";
+import { hexId, LogThrottle, TaskGroup, errorText } from "@quorate/base";
 import { endProcess } from "../bugs.ts";
 import type { PeerContext } from "../context.ts";
 
@@ -20,12 +20,12 @@ export class Prober {
   #result: ProbeResult = { roundTripMs: undefined, clockAheadMs: undefined };
   #failing = false;
   /** Limits log lines, because a wrong clock is noticed at each probe. */
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
 
   constructor(peer: PeerContext) {
     this.#peer = peer;
     this.#tasks = new TaskGroup(peer.clock, endProcess);
-    this.#repeats = new RepeatFilter(() => peer.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => peer.clock.nowMs());
   }
 
   result(): ProbeResult {
@@ -58,7 +58,7 @@ export class Prober {
       this.#failing = false;
       this.#peer.onRoundTrip?.(peerId, roundTripMs);
       // The peer has read its clock at some time during the round trip, which a pause of either process makes long.
-      if (Math.abs(clockAheadMs) - roundTripMs / 2 > clockDriftMs && this.#repeats.passes("clock drift")) {
+      if (Math.abs(clockAheadMs) - roundTripMs / 2 > clockDriftMs && this.#logThrottle.passes("clock drift")) {
         logger.log("warn", "prober found high clock drift", {
           "remote-peer-id": hexId(peerId),
           "clock-drift": `${clockAheadMs.toFixed(3)}ms`,

@@ -1,6 +1,6 @@
 /** Sends one question to a peer URL, and tells an answer, a refused connection and silence apart. */
 import type { ClientRequest } from "node:http";
-import { answered, type Asked, brokenOff, timedOut } from "@quorate/base";
+import { answered, type RpcResult, noResponse, timedOut } from "@quorate/base";
 import { dialFailure } from "@quorate/platform";
 import { DeadlineError, Dialer, type DialSettings, type ExchangeOptions, type HttpAnswer } from "../dialing/dialer.ts";
 import { statusPath } from "../host.ts";
@@ -22,7 +22,7 @@ export const keptConnections = (dial: DialSettings): Dialer =>
   new Dialer({ ...dial, dialTimeoutMs: 0, ageMsMax: 20_000 });
 
 /** Never rejects. */
-export async function askAt(url: string, question: HttpQuestion, options: AskOptions): Promise<Asked<HttpAnswer>> {
+export async function askAt(url: string, question: HttpQuestion, options: AskOptions): Promise<RpcResult<HttpAnswer>> {
   const { timeoutMs, kept, tls, localAddress, portFor } = options;
   const { method = "GET", path, ...rest } = question;
   const dialer = kept ?? new Dialer({ dialTimeoutMs: 0, tls, localAddress, portFor, closesConnections: true });
@@ -42,7 +42,7 @@ export async function askAt(url: string, question: HttpQuestion, options: AskOpt
     }
     const { code } = cause as NodeJS.ErrnoException;
     if (code === "ECONNREFUSED" || code === "ENOENT") return { kind: "closed" };
-    return brokenOff(dialFailure(cause as Error, url), isOpen);
+    return noResponse(dialFailure(cause as Error, url), isOpen);
   } finally {
     if (kept === undefined) dialer.close();
   }
@@ -51,7 +51,7 @@ export async function askAt(url: string, question: HttpQuestion, options: AskOpt
 /** Returns a function that asks for the status. Its connections have no age limit, so that the status has no gaps. */
 export function statusCaller(
   dial: DialSettings,
-): (url: string, body: Uint8Array, timeoutMs: number) => Promise<Asked<HttpAnswer>> {
+): (url: string, body: Uint8Array, timeoutMs: number) => Promise<RpcResult<HttpAnswer>> {
   const kept = new Dialer({ ...dial, dialTimeoutMs: 0 });
   const headers = { "Content-Type": "application/protobuf" };
   const question = { method: "POST", path: statusPath, headers, answerBytesMax: 16 * 1024 * 1024 };

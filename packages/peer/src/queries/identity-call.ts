@@ -1,5 +1,5 @@
 /** The call with which members of Quorate exchange their identities. etcd answers its path with the status 404. */
-import { type Asked, hexId, type MemberId } from "@quorate/base";
+import { type RpcResult, hexId, type MemberId } from "@quorate/base";
 import type { HttpAnswer } from "../dialing/dialer.ts";
 import { headerOf, serverFrom } from "../headers.ts";
 import { askAt, type AskOptions } from "./ask.ts";
@@ -15,7 +15,7 @@ export function callIdentity(
   json: string,
   options: AskOptions,
   member?: MemberId,
-): Promise<Asked<HttpAnswer>> {
+): Promise<RpcResult<HttpAnswer>> {
   const headers = { "Content-Type": "application/json" };
   const body = Buffer.from(json);
   const question = { method: "POST", path: identityPath, headers, body, answerBytesMax: identityBytesMax };

@@ -1,4 +1,4 @@
-import { whyUnanswered } from "@quorate/base";
+import { rpcFailureText } from "@quorate/base";
 import { Dialer, type DialSettings, type HttpAnswer } from "../dialing/dialer.ts";
 import type { PeerBinaryAnswer } from "../host.ts";
 import { askAt } from "./ask.ts";
@@ -38,7 +38,7 @@ export class LeaseQueries {
       send: (url, leftMs) => askAt(url, question, { timeoutMs: leftMs, kept: this.#dialer }),
       isDoubtful: (answer) => !isFromLeader(path, answer),
     });
-    if (result.kind !== "answer") throw new Error(`${urls.join()}: ${whyUnanswered(result)}`);
+    if (result.kind !== "answer") throw new Error(`${urls.join()}: ${rpcFailureText(result)}`);
     const answer = result.value;
     return { status: answer.status, body: answer.status === 200 ? answer.bytes : answer.body };
   }

@@ -1,7 +1,7 @@
 import {
   answered,
-  type Asked,
-  brokenOff,
+  type RpcResult,
+  noResponse,
   type ClusterId,
   errorText,
   hexId,
@@ -9,7 +9,7 @@ import {
   type MemberId,
   type Scheduler,
   toClusterId,
-  whyUnanswered,
+  rpcFailureText,
 } from "@quorate/base";
 import type { HttpAnswer } from "../dialing/dialer.ts";
 import {
@@ -58,7 +58,7 @@ export interface QueryAnswer {
 export async function fetchMembers(
   peerUrls: readonly string[],
   options: QueryOptions & { readonly scheduler: Scheduler },
-): Promise<Asked<PeerCluster>> {
+): Promise<RpcResult<PeerCluster>> {
   const read = async ({ headers, bytes }: HttpAnswer): Promise<PeerCluster> => {
     const clusterId = parsePaddedId(headerOf(headers, clusterIdHeader) ?? "");
     if (clusterId === undefined) throw new Error("the response has no cluster ID");
@@ -71,7 +71,10 @@ export async function fetchMembers(
 }
 
 /** Requests the versions from the member at `peerUrls`. */
-export async function fetchVersions(peerUrls: readonly string[], options: QueryOptions): Promise<Asked<PeerVersions>> {
+export async function fetchVersions(
+  peerUrls: readonly string[],
+  options: QueryOptions,
+): Promise<RpcResult<PeerVersions>> {
   return await firstOf(peerUrls, "/version", options, {}, (answer) => {
     const fields = JSON.parse(answer.body) as Partial<Record<string, unknown>> | null;
     const text = (name: string): string => (typeof fields?.[name] === "string" ? fields[name] : "");
@@ -90,7 +93,7 @@ export async function fetchVersions(peerUrls: readonly string[], options: QueryO
 export async function fetchDowngradeEnabled(
   peerUrls: readonly string[],
   options: QueryOptions,
-): Promise<Asked<boolean>> {
+): Promise<RpcResult<boolean>> {
   return await firstOf(peerUrls, "/downgrade/enabled", options, {}, (answer) => {
     const text = answer.body.trim();
     if (text !== "true" && text !== "false") throw new Error(`unexpected answer ${JSON.stringify(text.slice(0, 80))}`);
@@ -122,7 +125,7 @@ export async function fetchHashKv(
   clusterId: ClusterId,
   revision: number,
   options: QueryOptions,
-): Promise<Asked<QueryAnswer>> {
+): Promise<RpcResult<QueryAnswer>> {
   const headers = { "Content-Type": "application/json", [clusterIdHeader]: hexId(clusterId) };
   const body = Buffer.from(JSON.stringify({ revision }));
   return await askWithoutHedging(peerUrls, { path: "/members/hashkv", headers, body }, options);
@@ -147,7 +150,7 @@ export async function findRunning(
   peerUrls: readonly string[],
   { memberId, clusterId, serverVersion: version }: PeerIdentity,
   options: QueryOptions,
-): Promise<Asked<boolean>> {
+): Promise<RpcResult<boolean>> {
   const headers = {
     [serverFrom]: hexId(memberId),
     [serverVersion]: version,
@@ -159,7 +162,7 @@ export async function findRunning(
   const isItself = ({ status, body, headers: theirs }: HttpAnswer): boolean =>
     status === 404 && headerOf(theirs, clusterIdHeader) === hexId(clusterId) && body.trimEnd() === senderNotFound;
   let hasOther = false;
-  const send = async (url: string, timeoutMs: number): Promise<Asked<boolean>> => {
+  const send = async (url: string, timeoutMs: number): Promise<RpcResult<boolean>> => {
     const found = await readAt(url, { path, headers }, { ...options, timeoutMs }, isItself);
     if (found.kind !== "answer" || found.value) return found;
     // Another server at this URL does not rule out that the member runs at a silent one.
@@ -181,12 +184,12 @@ async function readAt<T>(
   question: HttpQuestion,
   options: QueryOptions,
   read: ReadAnswer<T>,
-): Promise<Asked<T>> {
+): Promise<RpcResult<T>> {
   const result = await askAt(url, question, options);
   try {
     return result.kind === "answer" ? answered(await read(result.value)) : result;
   } catch (cause) {
-    return brokenOff(errorText(cause), true);
+    return noResponse(errorText(cause), true);
   }
 }
 
@@ -197,13 +200,13 @@ async function firstOf<T>(
   options: QueryOptions,
   request: Omit<HttpQuestion, "path">,
   read: ReadAnswer<T>,
-): Promise<Asked<T>> {
+): Promise<RpcResult<T>> {
   const result = await raceUrls(urls, {
     timeoutMs: options.timeoutMs,
     send: (url, timeoutMs) => readAt(url, { ...request, path }, { ...options, timeoutMs }, read),
   });
   if (result.kind === "answer") return result;
-  const fields = { address: urls.map((url) => `${url}${path}`).join(), error: whyUnanswered(result) };
+  const fields = { address: urls.map((url) => `${url}${path}`).join(), error: rpcFailureText(result) };
   options.logger.log("warn", "failed to get an answer from a peer URL", fields);
   return result;
 }
@@ -216,17 +219,17 @@ async function askWithoutHedging(
   urls: readonly string[],
   question: HttpQuestion,
   options: QueryOptions,
-): Promise<Asked<QueryAnswer>> {
+): Promise<RpcResult<QueryAnswer>> {
   const endMs = performance.now() + options.timeoutMs;
   const leftMs = (): number => Math.max(1, Math.ceil(endMs - performance.now()));
-  const ask = (url: string): Promise<Asked<QueryAnswer>> =>
+  const ask = (url: string): Promise<RpcResult<QueryAnswer>> =>
     firstOf([url], question.path, { ...options, timeoutMs: leftMs() }, question, ({ status, body }) => ({
       status,
       body,
     }));
   if (urls.length === 1) return await ask(urls.join());
   const unasked = new Set(urls);
-  let last: Asked<QueryAnswer> | undefined;
+  let last: RpcResult<QueryAnswer> | undefined;
   for (;;) {
     const found = await raceUrls([...unasked], {
       timeoutMs: last === undefined ? leftMs() : Math.min(leftMs(), secondAnswerMs),

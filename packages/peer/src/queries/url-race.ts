@@ -4,7 +4,7 @@
  * One URL may drop packets, so the URLs are not tried in turn. One may be a virtual IP that another member holds now, so the
  * fastest answer is not always the right one.
  */
-import type { Asked, Clock, Timer } from "@quorate/base";
+import type { RpcResult, Clock, Timer } from "@quorate/base";
 import { NodeClock } from "@quorate/platform";
 
 const realClock = new NodeClock();
@@ -16,7 +16,7 @@ export interface RacedRequest<T> {
   /** The limit for all URLs together. */
   readonly timeoutMs: number;
   /** Asks one URL. The member may receive the request at each of its URLs. */
-  send(url: string, timeoutMs: number): Promise<Asked<T>>;
+  send(url: string, timeoutMs: number): Promise<RpcResult<T>>;
   /** Tells whether an answer may be from another server than the wanted one. */
   isDoubtful?(answer: T): boolean;
   /** Shared by frequent requests. The last winner gets a head start, so that most of them are sent only once. */
@@ -24,7 +24,7 @@ export interface RacedRequest<T> {
 }
 
 /** Returns the result for a machine from those for its URLs. It has refused only if all of them have. */
-function mostInformative<T>(results: readonly Asked<T>[]): Asked<T> {
+function mostInformative<T>(results: readonly RpcResult<T>[]): RpcResult<T> {
   const unknown = results.filter((result) => result.kind === "unknown");
   const answer = results.find(({ kind }) => kind === "answer");
   return answer ?? unknown.find(({ isOpen }) => isOpen) ?? unknown[0] ?? { kind: "closed" };
@@ -35,7 +35,7 @@ export function raceUrls<T>(
   urls: readonly string[],
   request: RacedRequest<T>,
   clock: Clock = realClock,
-): Promise<Asked<T>> {
+): Promise<RpcResult<T>> {
   const { timeoutMs, last = {} } = request;
   const [first] = urls;
   if (first === undefined) return Promise.resolve({ kind: "closed" });
@@ -43,12 +43,12 @@ export function raceUrls<T>(
   const endMs = clock.nowMs() + timeoutMs;
   const unasked = new Set(urls);
   const count = unasked.size;
-  const losses: Asked<T>[] = [];
+  const losses: RpcResult<T>[] = [];
   const timers: Timer[] = [];
   let hasWinner = false;
-  return new Promise<Asked<T>>((resolve, reject) => {
+  return new Promise<RpcResult<T>>((resolve, reject) => {
     const giveUp = (): void => resolve(mostInformative(losses));
-    const onResult = (url: string, result: Asked<T>): void => {
+    const onResult = (url: string, result: RpcResult<T>): void => {
       if (hasWinner) return;
       if (result.kind === "answer" && request.isDoubtful?.(result.value) !== true) {
         hasWinner = true;

@@ -11,7 +11,7 @@ import {
   type MemorySizes,
   plainAddress,
   RateLimit,
-  RepeatFilter,
+  LogThrottle,
   type Scheduler,
   type Term,
   toMemberId,
@@ -111,12 +111,12 @@ export class PeerHandler {
   readonly #unfinishedSnapshots: (string | undefined)[] = [];
   readonly #raises: RateLimit;
   /** Anybody can cause these log lines. */
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
 
   constructor(context: HandlerContext) {
     this.#context = context;
     const { limits, clock } = context;
-    this.#repeats = new RepeatFilter(() => clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => clock.nowMs());
     this.#memory = new EvictingMemoryBudget(limits.postBytesMax, "largest", (body) =>
       body.abort(new Error("posted messages need too much memory")),
     );
@@ -200,7 +200,7 @@ export class PeerHandler {
 
   #warn(message: string, from: LogFields, error: string): void {
     const fields = { ...from, error: error.slice(0, errorTextMax) };
-    if (this.#repeats.passes(JSON.stringify(fields))) this.#context.logger.log("warn", message, fields);
+    if (this.#logThrottle.passes(JSON.stringify(fields))) this.#context.logger.log("warn", message, fields);
   }
 
   #clusterHeaders(): Record<string, string> {

@@ -1,4 +1,4 @@
-import { type Clock, hexId, type LogFields, type Logger, type MemberId, RepeatFilter } from "@quorate/base";
+import { type Clock, hexId, type LogFields, type Logger, type MemberId, LogThrottle } from "@quorate/base";
 import {
   clusterIdHeader,
   clusterIdMismatch,
@@ -65,12 +65,12 @@ export interface RefusingPeer {
 export class RefusalLog {
   readonly #host: PeerHost;
   readonly #logger: Logger;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
 
   constructor(host: PeerHost, clock: Clock, logger: Logger) {
     this.#host = host;
     this.#logger = logger;
-    this.#repeats = new RepeatFilter(() => clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => clock.nowMs());
   }
 
   /** Logs that this member refuses a request with status 412 and `reason`. */
@@ -155,7 +155,7 @@ export class RefusalLog {
   }
 
   #warn(message: string, remote: string, fields: () => LogFields): void {
-    if (this.#repeats.passes(`${remote} ${message}`)) this.#logger.log("warn", message, fields());
+    if (this.#logThrottle.passes(`${remote} ${message}`)) this.#logger.log("warn", message, fields());
   }
 }
 

@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type SecureContext, type Server, type TLSSocket } from "node:tls";
-import { type Clock, errorText, type Logger, type LogFields, plainAddress, RepeatFilter } from "@quorate/base";
+import { type Clock, errorText, type Logger, type LogFields, plainAddress, LogThrottle } from "@quorate/base";
 import { Alerts } from "./alerts.ts";
 import { alerts, handshakeFailure } from "./handshake-errors.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
@@ -49,7 +49,7 @@ const rawSocketOf = (socket: TLSSocket): Socket => (socket as { readonly _parent
 export class TlsGate {
   readonly #options: TlsGateOptions;
   readonly #server: Server;
-  readonly #repeats: RepeatFilter = new RepeatFilter(() => performance.now());
+  readonly #logThrottle: LogThrottle = new LogThrottle(() => performance.now());
   readonly #handshakes: HandshakeQueue | undefined;
   readonly #alerts: Alerts | undefined;
   /** The material of each handshake, by its TCP socket. */
@@ -170,7 +170,7 @@ export class TlsGate {
   /** Logs the same problem of the same host once a minute, because clients and members retry at once. */
   #log(remote: string, error: string, fields: LogFields = {}): void {
     const { logger, endpoint } = this.#options;
-    if (!this.#repeats.passes(`${remote.replace(/:\d+$/, "")} ${error}`)) return;
+    if (!this.#logThrottle.passes(`${remote.replace(/:\d+$/, "")} ${error}`)) return;
     logger.log("warn", `rejected connection on ${endpoint} endpoint`, { "remote-addr": remote, ...fields, error });
   }
 }

@@ -60,11 +60,11 @@ export class RevokedConnections {
     const material = this.#options.material();
     // A read can fail although the file is good, so the next poll tries again.
     if (material.isListUnusable !== true) this.#stamp = stamp;
-    if (material.revoked !== this.#reviewed) this.#review(material);
+    if (material.revoked !== this.#reviewed) this.#reconcile(material);
     this.#reviewed = material.revoked;
   }
 
-  #review(material: TlsMaterial): void {
+  #reconcile(material: TlsMaterial): void {
     const { logger, close = dismiss } = this.#options;
     // Signatures are slow to check, and thousands of connections may share a certificate.
     const revoked = new Set<string>();

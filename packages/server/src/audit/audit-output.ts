@@ -1,6 +1,6 @@
 /** A bounded queue in front of the audit thread. If the target is full or stuck, lines are dropped and counted. */
 import type { Worker } from "node:worker_threads";
-import { Fifo, type Logger, RepeatFilter } from "@quorate/base";
+import { Fifo, type Logger, LogThrottle } from "@quorate/base";
 import type { AuditReply, AuditTarget } from "./audit-thread.ts";
 
 /** The total length of the lines that wait for the thread. */
@@ -18,7 +18,7 @@ export class AuditOutput {
   dropped = 0;
   readonly #worker: Worker;
   readonly #logger: Logger;
-  readonly #warnings = new RepeatFilter(() => performance.now());
+  readonly #warnings = new LogThrottle(() => performance.now());
   /** The lines of this turn. */
   #lines: string[] = [];
   /** The batches that the thread has not answered. */

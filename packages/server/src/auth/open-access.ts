@@ -58,10 +58,10 @@ export class OpenAccess {
   }
 
   /** Runs `review` soon after each change of `version`, until the returned function is called. */
-  follow(review: () => Steps<void>): () => void {
-    this.#reviews.add(review);
+  follow(reconcile: () => Steps<void>): () => void {
+    this.#reviews.add(reconcile);
     this.#sweepLater();
-    return () => void this.#reviews.delete(review);
+    return () => void this.#reviews.delete(reconcile);
   }
 
   /** Calls `end` once, when `check` no longer permits an admitted call. */
@@ -98,6 +98,6 @@ export class OpenAccess {
   }
 
   *#sweep(): Steps<void> {
-    for (const review of this.#reviews) yield* review();
+    for (const reconcile of this.#reviews) yield* reconcile();
   }
 }

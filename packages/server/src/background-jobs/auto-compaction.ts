@@ -7,7 +7,7 @@ const hourMs = 3_600_000;
 /** The revision mode compacts this often. */
 const revisionIntervalMs = 300_000;
 /** The periodic mode looks this many times between two compactions, so that a retry or a new leader waits little. */
-const looksPerPause = 10;
+const pollsPerPause = 10;
 
 export interface CompactionHost {
   readonly clock: Clock;
@@ -40,7 +40,7 @@ async function compactTo(host: CompactionHost, mode: string, revision: number): 
 
 /** What a mode keeps, and how often it acts. */
 interface Retention {
-  readonly lookMs: number;
+  readonly pollMs: number;
   /** The least time between two successful compactions. */
   readonly pauseMs: number;
   /** Returns the oldest revision that must stay readable. It is called at each look, also on a follower. */
@@ -48,7 +48,7 @@ interface Retention {
 }
 
 function byCount(host: CompactionHost, revisions: number): Retention {
-  return { lookMs: revisionIntervalMs, pauseMs: 0, horizon: () => host.revision - revisions };
+  return { pollMs: revisionIntervalMs, pauseMs: 0, horizon: () => host.revision - revisions };
 }
 
 /** Revisions have no times. So each look gives the present revision an expiry, and the horizon is the last expired one. */
@@ -66,18 +66,18 @@ function byAge(host: CompactionHost, ageMs: number): Retention {
     return expired;
   };
   const pauseMs = Math.min(ageMs, hourMs);
-  return { lookMs: pauseMs / looksPerPause, pauseMs, horizon };
+  return { pollMs: pauseMs / pollsPerPause, pauseMs, horizon };
 }
 
 /** Starts the automatic compaction in `tasks`, unless it is off. */
 export function startAutoCompaction(tasks: TaskGroup, host: CompactionHost, setting: AutoCompaction): void {
   if (setting.mode === "off") return;
   const retention = setting.mode === "revision" ? byCount(host, setting.retention) : byAge(host, setting.retentionMs);
-  let done = { revision: 0, restsUntilMs: 0 };
-  tasks.repeat(retention.lookMs, async () => {
+  let done = { revision: 0, cooldownEndMs: 0 };
+  tasks.repeat(retention.pollMs, async () => {
     const revision = retention.horizon();
-    if (!host.isLeader || revision <= done.revision || host.clock.nowMs() < done.restsUntilMs) return;
+    if (!host.isLeader || revision <= done.revision || host.clock.nowMs() < done.cooldownEndMs) return;
     if (await compactTo(host, setting.mode, revision))
-      done = { revision, restsUntilMs: host.clock.nowMs() + retention.pauseMs };
+      done = { revision, cooldownEndMs: host.clock.nowMs() + retention.pauseMs };
   });
 }

@@ -14,7 +14,7 @@ import {
   corruptionAdvice,
   findDifferentPeers,
 } from "./corruption-check.ts";
-import type { KeysHash } from "./hash-verdicts.ts";
+import type { KeysHash } from "./hash-decisions.ts";
 import { fetchPeerHashes, type HashSource } from "./peer-hashes.ts";
 
 const mebibyte = 1024 * 1024;

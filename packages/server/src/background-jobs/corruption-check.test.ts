@@ -1,7 +1,7 @@
 import { type MemberId, noMember } from "@quorate/base";
 import { describe, expect, test, vi } from "vitest";
 import { type CheckedCluster, checkPresentData, CompactionCheck, findDifferentPeers } from "./corruption-check.ts";
-import type { KeysHash, PeerHash } from "./hash-verdicts.ts";
+import type { KeysHash, PeerHash } from "./hash-decisions.ts";
 
 const leader = 1n as MemberId;
 const second = 2n as MemberId;

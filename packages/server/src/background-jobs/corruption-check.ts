@@ -1,6 +1,6 @@
 /**
  * Finds members whose data differ from those of the others: before the start, regularly, and after compactions. This
- * file collects hashes, logs, and raises alarms. The rules are in `hash-verdicts.ts`.
+ * file collects hashes, logs, and raises alarms. The rules are in `hash-decisions.ts`.
  */
 import { hexId, type Logger, type MemberId } from "@quorate/base";
 import { adviseOther } from "@quorate/datadir";
@@ -14,7 +14,7 @@ import {
   type KeysHash,
   type PeerHash,
   type Survey,
-} from "./hash-verdicts.ts";
+} from "./hash-decisions.ts";
 
 export interface LocalHashes {
   readonly memberId: MemberId;

@@ -1,20 +1,20 @@
 import {
-  Asker,
+  AdaptiveTimeouts,
   deadlinesFor,
   type ClusterId,
   errorText,
   type Logger,
   type MemberId,
   silentLogger,
-  whyUnanswered,
+  rpcFailureText,
 } from "@quorate/base";
 import { type DialSettings, fetchHashKv } from "@quorate/peer";
 import type { MemberRecord } from "@quorate/state";
-import type { PeerHash } from "./hash-verdicts.ts";
+import type { PeerHash } from "./hash-decisions.ts";
 
 /** Time that a member has to hash its data, in addition to the deadline of a question. */
 const workMs = 6000;
-const asker = new Asker({ nowMs: () => performance.now() }, deadlinesFor({}));
+const timeouts = new AdaptiveTimeouts({ nowMs: () => performance.now() }, deadlinesFor({}));
 
 interface HashJson {
   readonly header?: { readonly revision?: number };
@@ -34,8 +34,8 @@ async function hashOf(
   try {
     const send = (timeoutMs: number) =>
       fetchHashKv(peerUrls, clusterId, revision, { timeoutMs, logger: silentLogger, ...dial });
-    const result = await asker.ask(peerUrls.join(), send, { workMs });
-    if (result.kind !== "answer") return none(whyUnanswered(result));
+    const result = await timeouts.call(peerUrls.join(), send, { workMs });
+    if (result.kind !== "answer") return none(rpcFailureText(result));
     const answer = result.value;
     if (answer.status !== 200) return none(answer.body.trim());
     const { header, hash, compact_revision: compacted } = JSON.parse(answer.body) as HashJson;

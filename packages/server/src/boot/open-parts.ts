@@ -1,7 +1,7 @@
 /** The steps of a start before the member runs: addresses, TLS, discovery, the data directory and its checks. */
 import { newScheduler, silentLogger } from "@quorate/base";
-import { checkNoDuplicateMember, KeyWait, openMember } from "@quorate/machine";
-import type { ClusterDirectory, MemberOptions, MemberPorts } from "@quorate/member";
+import { checkNoDuplicateMember, ClusterKeyCheck, openMember } from "@quorate/machine";
+import type { PeerRpcPort, MemberOptions, MemberPorts } from "@quorate/member";
 import { Storage } from "@quorate/datadir";
 import type { DialSettings } from "@quorate/peer";
 import { CpuShortage, NodeClock, NodeDisk, NodeRandom, type ZapLogger } from "@quorate/platform";
@@ -29,7 +29,7 @@ export interface ServerParts {
   readonly options: MemberOptions;
   readonly ports: MemberPorts;
   readonly storage: Storage;
-  readonly keyWait: KeyWait;
+  readonly clusterKeyCheck: ClusterKeyCheck;
   readonly tls: TlsPolicies;
   readonly access: PortAccess;
   readonly dial: DialSettings;
@@ -78,16 +78,16 @@ export async function openServerParts(
     slowness.onTimer(lateMs);
   };
   const scheduler = newScheduler(clock);
-  const directory: ClusterDirectory = createPeerQueries(scheduler, logger, dial);
+  const peerRpc: PeerRpcPort = createPeerQueries(scheduler, logger, dial);
   const ports: MemberPorts = {
     clock,
     scheduler,
     random,
     disk,
     logger: logger.for("etcdserver/server.go:1", "raft"),
-    directory,
+    peerRpc,
     observer: slowness.observing(metrics.store.observer),
-    ...(hooks?.peers && { peers: hooks.peers(config, { clock, directory }) }),
+    ...(hooks?.peers && { peers: hooks.peers(config, { clock, peerRpc }) }),
     onMissingMembers: (missing) => overrides.onMissingMembers?.(missing),
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
@@ -104,14 +104,14 @@ export async function openServerParts(
     isNew && hooks === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
   if (discovers) overrides.onStarted?.();
   const complete = discovers
-    ? await (await import("../discovery/discover.ts")).discover(config, ports.directory, logger)
+    ? await (await import("../discovery/discover.ts")).discover(config, ports.peerRpc, logger)
     : config;
   const access = new PortAccess(config, tls);
   const options = { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring, ...overrides.once };
   const joiner = hooks?.joiner?.({ config, logger });
   const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
   const quiet = { ...ports, directory: createPeerQueries(scheduler, silentLogger, dial) };
-  const keyWait = new KeyWait(options, quiet, storage);
+  const clusterKeyCheck = new ClusterKeyCheck(options, quiet, storage);
   const checkAuth = (): void => {
     checkRequiredAuth(overrides.authVariable, storage.stateMachine.auth.isEnabled);
     checkTokens(jwt, storage.stateMachine.auth, logger);
@@ -121,7 +121,7 @@ export async function openServerParts(
     if (lateCheck === undefined) checkAuth();
     // This process has just run the member, and the lost ones would only delay it.
     if (options.isRecovering !== true) {
-      await keyWait.look();
+      await clusterKeyCheck.poll();
       await checkNoDuplicateMember(options, quiet, storage);
     }
     await defragmentAtStart(storage, logger, config.bootstrapDefragThresholdMegabytes);
@@ -130,5 +130,19 @@ export async function openServerParts(
     await storage.close();
     throw error;
   }
-  return { options, ports, storage, tls, access, dial, metrics, slowness, jwt, overrides, joiner, keyWait, lateCheck };
+  return {
+    options,
+    ports,
+    storage,
+    tls,
+    access,
+    dial,
+    metrics,
+    slowness,
+    jwt,
+    overrides,
+    joiner,
+    clusterKeyCheck,
+    lateCheck,
+  };
 }

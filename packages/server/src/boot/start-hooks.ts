@@ -50,7 +50,7 @@ export interface StartHooks {
   /** Replaces the files of the TLS flags, unless it returns undefined. */
   tls?(config: ServerConfig, logger: Logger): Promise<TlsPolicies> | undefined;
   joiner?(parts: JoinParts): ServerJoiner;
-  peers?(config: ServerConfig, ports: Pick<MemberPorts, "clock" | "directory">): PeersPort;
+  peers?(config: ServerConfig, ports: Pick<MemberPorts, "clock" | "peerRpc">): PeersPort;
   /** The member has begun to serve clients. */
   onServing?(): void;
 }

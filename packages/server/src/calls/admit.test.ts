@@ -28,11 +28,11 @@ function refusal(
   metadata: Record<string, string>,
   path: MethodPath = range,
   message: Uint8Array = new Uint8Array(),
-  keyWait?: { reason: string },
+  clusterKeyCheck?: { reason: string },
 ): string | undefined {
   const context = {
     member: { isLearner: false, lead: toMemberId(1n), election: { isRunning: false }, ...member },
-    keyWait,
+    clusterKeyCheck,
     redirects,
     users: { admit: () => anonymous },
     metrics: new RequestMetrics(new ApplyMetrics(100)),

@@ -18,7 +18,7 @@ const statusPaths: readonly string[] = [MembershipMethods.status, MaintenanceMet
  */
 export function admit(context: CallContext, call: Call, method: Method): Requester | Promise<Requester> {
   // Any client can mark its connection as one for the status, also with revoked credentials.
-  const explanation = context.keyWait?.reason;
+  const explanation = context.clusterKeyCheck?.reason;
   if (explanation !== undefined && !statusPaths.includes(call.path)) throw unproposed("stopped", { explanation });
   const checked = checkFiles(context, call, method);
   return checked?.then(() => admitWhenLed(context, call, method)) ?? admitWhenLed(context, call, method);

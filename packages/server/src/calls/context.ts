@@ -1,6 +1,6 @@
 import type { Call, Clock, Scheduler } from "@quorate/base";
 import type { FailContext, Routes, FairWriteQueue } from "@quorate/calls";
-import type { KeyWait } from "@quorate/machine";
+import type { ClusterKeyCheck } from "@quorate/machine";
 import type { Member } from "@quorate/member";
 import type { Requester } from "@quorate/state";
 import type { AuditLog } from "../audit/audit-log.ts";
@@ -18,7 +18,7 @@ import type { Refusals } from "./refusals/refusals.ts";
 /** What all calls of clients share. */
 export interface CallContext extends FailContext {
   readonly member: Member;
-  readonly keyWait?: Pick<KeyWait, "reason">;
+  readonly clusterKeyCheck?: Pick<ClusterKeyCheck, "reason">;
   readonly fileLoss?: FileLoss;
   readonly clock: Clock;
   readonly scheduler: Scheduler;

@@ -7,7 +7,7 @@ import { ReplicationCheck } from "./replication-check.ts";
 import { isMovableWatch, ReturningWatches } from "./silent-watches.ts";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
-export const looksWithoutLeaderMax = 3;
+export const pollsWithoutLeaderMax = 3;
 
 /** Other watches stay for this number of checks at which they may miss events, so that a short outage spares them. */
 const silentLooksMax = 15;
@@ -76,7 +76,7 @@ export class OpenStreams {
     if (isMovable) this.#movable.set(stream, prepareResume);
     else if (requiresLeader(stream)) this.#needLeader.add(stream);
     else return;
-    this.#lookLater();
+    this.#pollLater();
   }
 
   /**
@@ -140,16 +140,16 @@ export class OpenStreams {
     this.#movable.delete(stream);
   }
 
-  #lookLater(): void {
+  #pollLater(): void {
     this.#timer ??= this.#member.clock.startTimer(this.#member.options.electionMs, () => {
       this.#timer = undefined;
-      this.#look();
+      this.#poll();
     });
   }
 
-  #look(): void {
+  #poll(): void {
     this.#looksWithoutLeader = this.#member.lead === noMember ? this.#looksWithoutLeader + 1 : 0;
-    if (this.#looksWithoutLeader >= looksWithoutLeaderMax && !this.#member.election.isRunning) {
+    if (this.#looksWithoutLeader >= pollsWithoutLeaderMax && !this.#member.election.isRunning) {
       const streams = [...this.#needLeader];
       this.#needLeader.clear();
       this.#member.scheduler.clients.each(streams, (stream) => this.#end(stream, new KvError("noLeader")));
@@ -159,7 +159,7 @@ export class OpenStreams {
     // A client may resume at this member, so the watches move again and again.
     if (mayMissEvents && this.#looksLeftOut % (silentLooksMax + 1) === 0) this.#moveWatches(longWithoutLeader);
     if (this.#replication.check()) this.#endSilentWatches();
-    if (this.#needLeader.size + this.#movable.size > 0) return this.#lookLater();
+    if (this.#needLeader.size + this.#movable.size > 0) return this.#pollLater();
     this.#looksWithoutLeader = 0;
     this.#looksLeftOut = 0;
     this.#replication.reset();

@@ -2,7 +2,7 @@ import { KvError, KVMethods } from "@quorate/api";
 import { type Call, type Logger, noMember } from "@quorate/base";
 import { isEtcdGoClient, type Method } from "@quorate/calls";
 import type { Member } from "@quorate/member";
-import { looksWithoutLeaderMax, type OpenStreams } from "./open-streams.ts";
+import { pollsWithoutLeaderMax, type OpenStreams } from "./open-streams.ts";
 import {
   followsRedirects,
   holdMs,
@@ -49,7 +49,7 @@ export class Redirects {
    */
   #isReturningStream(call: Call): boolean {
     const { clock, isolation, lead, options } = this.#member;
-    const isEarly = clock.nowMs() - isolation.ledMs < looksWithoutLeaderMax * options.electionMs;
+    const isEarly = clock.nowMs() - isolation.ledMs < pollsWithoutLeaderMax * options.electionMs;
     return lead === noMember && isEarly && isMovableStream(call);
   }
 

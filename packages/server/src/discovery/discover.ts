@@ -4,7 +4,7 @@ import { KvError } from "@quorate/api";
 import { errorText, hexId, type Logger } from "@quorate/base";
 import { Client, CompactedError, isTemporary, type TlsOptions, type User } from "@quorate/client";
 import { BootError, newCluster } from "@quorate/datadir";
-import type { ClusterDirectory } from "@quorate/member";
+import type { PeerRpcPort } from "@quorate/member";
 import { pemText, readBytes, readSystemCas, searchSrv } from "@quorate/platform";
 import type { DiscoveryConfig, ServerConfig } from "@quorate/config";
 import { clusterFromRegistry } from "./registry.ts";
@@ -78,15 +78,11 @@ async function askRegistry(
 }
 
 /** Returns the configuration with the members that were found. Rejects with `BootError`. */
-export async function discover(
-  config: ServerConfig,
-  directory: ClusterDirectory,
-  logger: Logger,
-): Promise<ServerConfig> {
+export async function discover(config: ServerConfig, peerRpc: PeerRpcPort, logger: Logger): Promise<ServerConfig> {
   const { discovery, name, peerTls } = config;
   const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.text).sort();
   if (discovery.srv !== "") {
-    const isSame = async (a: string, b: string): Promise<boolean> => (await directory.sameUrls([a], [b])).same;
+    const isSame = async (a: string, b: string): Promise<boolean> => (await peerRpc.sameUrls([a], [b])).same;
     const initialCluster = await clusterFromSrv(
       { domain: discovery.srv, serviceName: discovery.srvName, name, peerUrls },
       { resolveSrv: searchSrv, isSame },

@@ -3,7 +3,7 @@ import type { MissingFiles } from "./missing-files.ts";
 import type { StallDetector } from "./stall-detector.ts";
 
 /** A look needs several system calls, so writes share one for this time. */
-const lookIntervalMs = 100;
+const pollIntervalMs = 100;
 
 const reason =
   "The files of this member were deleted or moved, so it takes no writes. Do not restart it. " +
@@ -19,7 +19,7 @@ export class FileLoss {
   readonly #clock: Clock;
   readonly #logger: Logger;
   #folders: readonly string[] = [];
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #polledMs = Number.NEGATIVE_INFINITY;
   /** The time of the last look that has found all files. */
   intactMs: number = Number.NEGATIVE_INFINITY;
 
@@ -37,19 +37,19 @@ export class FileLoss {
 
   /** Returns why the member takes no writes, or undefined if it has its files. */
   whyNoWrites(): string | undefined {
-    if (this.#clock.nowMs() - this.#lookedMs >= lookIntervalMs) this.look();
+    if (this.#clock.nowMs() - this.#polledMs >= pollIntervalMs) this.poll();
     return this.#folders.length > 0 ? reason : undefined;
   }
 
   /** Returns the folders that have lost files. */
-  look(): readonly string[] {
+  poll(): readonly string[] {
     // A look blocks the event loop, and a file system that hangs may not answer it.
     if (this.#detector.state.kind !== "working") return this.#folders;
     const wasIntact = this.#folders.length === 0;
     this.#folders = this.#files.folders();
-    this.#lookedMs = this.#clock.nowMs();
+    this.#polledMs = this.#clock.nowMs();
     if (this.#folders.length === 0) {
-      this.intactMs = this.#lookedMs;
+      this.intactMs = this.#polledMs;
       if (!wasIntact) this.#logger.log("info", "the files are back, and this member takes writes again");
     } else if (wasIntact) {
       this.#logger.log("error", "refusing writes", { folders: this.#folders.join(", "), advice: reason });

@@ -39,7 +39,7 @@ export class DiskMetrics {
     );
     w.own(
       "quorate_disk_files_missing",
-      this.#fileLoss.look().map((path): Sample => [{ path }, 1]),
+      this.#fileLoss.poll().map((path): Sample => [{ path }, 1]),
     );
     w.own("quorate_disk_stalled", zeroOrOne(state.kind === "stalled"));
   }

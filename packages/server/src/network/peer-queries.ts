@@ -1,5 +1,5 @@
 import type { Logger, Scheduler } from "@quorate/base";
-import type { ClusterDirectory, PromoteAnswer } from "@quorate/member";
+import type { PeerRpcPort, PromoteAnswer } from "@quorate/member";
 import {
   callIdentity,
   type DialSettings,
@@ -18,7 +18,7 @@ import { etcdVersion } from "@quorate/config";
 const resolveMs = 5000;
 
 /** Sends queries to other members over their peer URLs. */
-export function createPeerQueries(scheduler: Scheduler, logger: Logger, dial: DialSettings): ClusterDirectory {
+export function createPeerQueries(scheduler: Scheduler, logger: Logger, dial: DialSettings): PeerRpcPort {
   const options = (timeoutMs: number): QueryOptions => ({ timeoutMs, logger, ...dial });
   const leaseQueries = new LeaseQueries(dial);
   const kept = keptConnections(dial);

@@ -1,4 +1,4 @@
-import { type Answers, type CallServer, type Random, writeWindowBytes } from "@quorate/base";
+import { type ResponseLimiter, type CallServer, type Random, writeWindowBytes } from "@quorate/base";
 import { Routes, FairWriteQueue } from "@quorate/calls";
 import { LockQueue } from "@quorate/locks";
 import type { ServerConfig } from "@quorate/config";
@@ -37,7 +37,7 @@ export interface ServiceParts
     StatusSources {
   readonly config: ServerConfig;
   readonly random: Random;
-  readonly answers: Answers;
+  readonly answers: ResponseLimiter;
   readonly passwords: Passwords;
 }
 

@@ -20,7 +20,7 @@ import { handshakeFence, type Member, type MemberOptions } from "@quorate/member
 import { isPendingVoter, isSpare, isStandby, type RemoteMember, zoneOf } from "@quorate/datadir";
 import type { ProgressStatus } from "@quorate/raft";
 import type { DiskState } from "../disk/stall-detector.ts";
-import { type Evidence, judge } from "./member-state.ts";
+import { type HealthFacts, judge } from "./member-state.ts";
 import { PeerRecords } from "./peer-records.ts";
 import type { PeerViewAnswer } from "./peer-views.ts";
 
@@ -29,7 +29,7 @@ export type PeerViewAnswers = ReadonlyMap<MemberId, PeerViewAnswer>;
 type KnownMember = RemoteMember & { readonly zone?: string };
 
 /** The evidence about one member, with the facts that its row shows. */
-interface Findings extends Pick<Evidence, "silence" | "stall"> {
+interface Findings extends Pick<HealthFacts, "silence" | "stall"> {
   readonly fence: Fence | undefined;
   readonly outdatedKey: string;
   readonly isDiskSlow: boolean;
@@ -49,7 +49,7 @@ const electionTimeouts = 4;
 const stalledAfter = { electionTimeouts: 3, ms: 3000 } as const;
 
 export const viewIn = (answer: PeerViewAnswer | undefined): ClusterStatusResponse | undefined =>
-  answer?.kind === "answer" && answer.value !== "foreign" ? answer.value : undefined;
+  answer?.kind === "answer" && answer.value !== "unimplemented" ? answer.value : undefined;
 
 const rowIn = (answer: PeerViewAnswer | undefined, id: MemberId): MemberHealth | undefined =>
   viewIn(answer)?.members.find((row) => row.id === id);
@@ -286,10 +286,10 @@ export class LocalView {
     else if (leader !== noMember && view?.leader === noMember) {
       silence = "it runs, but it has no contact with the leader";
     }
-    const { standing, handshake, hasConflict } = this.#member.identity.peer(id);
-    const isForeign = standing === "foreign";
+    const { trust, handshake, hasConflict } = this.#member.identity.peer(id);
+    const isForeign = trust === "etcd";
     let index = isForeign && silence === undefined ? undefined : record.index;
-    if (standing === "fenced" && own === undefined) index = hasConflict ? undefined : handshake?.lastIndex;
+    if (trust === "fenced" && own === undefined) index = hasConflict ? undefined : handshake?.lastIndex;
     // A new leader knows no position until the member has answered.
     else if (progress !== undefined && progress.match > 0) index = progress.match;
     else if (id === leader) index = this.#member.committed;
@@ -321,7 +321,7 @@ export class LocalView {
     const { clock, commitTimes, identity, isLeader } = this.#member;
     const nowMs = clock.nowMs();
     const { currentMs = nowMs } = this.records.of(id);
-    const isInformed = isLeader || identity.peer(this.leader).standing === "foreign";
+    const isInformed = isLeader || identity.peer(this.leader).trust === "etcd";
     if (!isInformed || (index === undefined && silence !== undefined)) return nowMs - currentMs;
     const missing = index === undefined ? undefined : commitTimes.after(index);
     if (missing === undefined) return 0;
@@ -334,9 +334,9 @@ export class LocalView {
     const nowMs = member.clock.nowMs();
     const record = this.records.of(id);
     record.onConnection(this.#parts.activeSince(id));
-    const { standing, startsMs, handshake } = member.identity.peer(id);
+    const { trust, startsMs, handshake } = member.identity.peer(id);
     // Members of etcd do not name their processes, so each new connection counts.
-    const restartsMs = standing === "foreign" ? record.reconnectedMs : startsMs.slice(1);
+    const restartsMs = trust === "etcd" ? record.reconnectedMs : startsMs.slice(1);
     const isMet = Number.isFinite(record.contactMs);
     const asLearner = isPendingVoter(member.stateMachine, id) ? "pending-voter" : "learner";
     const role: MemberRole = one.isLearner ? asLearner : "voter";
@@ -374,7 +374,7 @@ export class LocalView {
       isLagUnknown: found.index === undefined,
       lastContactMs: isMet ? Math.max(0, Math.round(nowMs - record.contactMs)) : -1,
       reconnections: Math.max(record.reconnections, restartsMs.length),
-      starts: standing === "foreign" ? 0 : startsMs.length,
+      starts: trust === "etcd" ? 0 : startsMs.length,
       peerUrls: [...one.peerUrls],
       clientUrls: [...one.clientUrls],
       isForeign: found.isForeign,

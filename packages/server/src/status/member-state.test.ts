@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { type Evidence, judge } from "./member-state.ts";
+import { type HealthFacts, judge } from "./member-state.ts";
 
-const well: Evidence = { fence: undefined, silence: undefined, isNew: false, isBehind: false, restartsAgoMs: [] };
+const well: HealthFacts = { fence: undefined, silence: undefined, isNew: false, isBehind: false, restartsAgoMs: [] };
 
-test.each<[string, string, Partial<Evidence>]>([
+test.each<[string, string, Partial<HealthFacts>]>([
   ["answers and has the log", "healthy", {}],
   ["lacks old entries", "catching-up", { isBehind: true }],
   ["answers but has not published", "catching-up", { isNew: true }],

@@ -7,7 +7,7 @@ const loopWindowMs = 45_000;
 /** The loop has ended when no restart has followed for this time, and for 1.5 times its interval. */
 const stableMsMin = 5000;
 
-export interface Evidence {
+export interface HealthFacts {
   /** Why its vote does not count. */
   readonly fence: string | undefined;
   /** Why it counts as unreachable. Undefined if it answers. */
@@ -34,7 +34,7 @@ function crashLoop(restartsAgoMs: readonly number[]): string | undefined {
 }
 
 /** Returns the first state that fits, with its reason. */
-export function judge({ fence, silence, dialError, stall, isNew, isBehind, restartsAgoMs }: Evidence): {
+export function judge({ fence, silence, dialError, stall, isNew, isBehind, restartsAgoMs }: HealthFacts): {
   state: MemberState;
   reason: string;
 } {

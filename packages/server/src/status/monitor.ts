@@ -145,7 +145,7 @@ export class StatusMonitor {
     const report = this.#report();
     const others = this.#view.members.filter((one) => one.id !== id);
     const answers = await Promise.all(
-      others.map(async (one) => [one.id, await this.#peers.ask(one, report, true)] as const),
+      others.map(async (one) => [one.id, await this.#peers.call(one, report, true)] as const),
     );
     return this.#view.status(new Map(answers)).members;
   }
@@ -199,7 +199,7 @@ export class StatusMonitor {
     const isOpen = (id: MemberId): boolean => (answers.get(id)?.kind ?? "unknown") === "unknown";
     for (const isAsked of [(id: MemberId) => id === leader, isOpen]) {
       const group = others.filter(({ id }) => isAsked(id));
-      await Promise.all(group.map(async (one) => answers.set(one.id, await this.#peers.ask(one, this.#report()))));
+      await Promise.all(group.map(async (one) => answers.set(one.id, await this.#peers.call(one, this.#report()))));
       const ofLeader = [...answers.values()]
         .map(viewIn)
         .filter(isOfLeader)

@@ -2,9 +2,9 @@
 import { type ClusterStatusResponse, decodeClusterStatusResponse } from "@quorate/api";
 import {
   answered,
-  type Asked,
-  Asker,
-  brokenOff,
+  type RpcResult,
+  AdaptiveTimeouts,
+  noResponse,
   deadlinesFor,
   errorText,
   type MemberId,
@@ -15,14 +15,14 @@ import type { RemoteMember } from "@quorate/datadir";
 import { raceUrls } from "@quorate/peer";
 
 /** `foreign`: the server does not have the path. `closed` also stands for a URL at which something else answers. */
-export type PeerViewAnswer = Asked<ClusterStatusResponse | "foreign">;
+export type PeerViewAnswer = RpcResult<ClusterStatusResponse | "unimplemented">;
 
 /** Posts to a peer URL over a connection that stays open. */
 export type PostStatus = (
   url: string,
   body: Uint8Array,
   timeoutMs: number,
-) => Promise<Asked<{ readonly status: number; readonly bytes: Uint8Array }>>;
+) => Promise<RpcResult<{ readonly status: number; readonly bytes: Uint8Array }>>;
 
 /** After this time, the caller goes on with `unknown`. A status call waits for it at most twice. */
 const waitMs = 900;
@@ -38,7 +38,7 @@ interface Question {
 export class PeerViews {
   readonly #member: Member;
   readonly #post: PostStatus;
-  readonly #asker: Asker;
+  readonly #timeouts: AdaptiveTimeouts;
   readonly #open: Map<MemberId, Question> = new Map();
 
   constructor(member: Member, post: PostStatus) {
@@ -46,14 +46,14 @@ export class PeerViews {
     this.#member = member;
     this.#post = post;
     // No caller waits for the whole deadline, so the first one can be long.
-    this.#asker = new Asker(member.clock, { firstMs: lastMs / 2, lastMs });
+    this.#timeouts = new AdaptiveTimeouts(member.clock, { firstMs: lastMs / 2, lastMs });
   }
 
   /**
    * @param report about the disk and the connections of this member.
    * @param isUrgent sends the report also while an earlier question is open.
    */
-  async ask(peer: RemoteMember, report: Uint8Array, isUrgent = false): Promise<PeerViewAnswer> {
+  async call(peer: RemoteMember, report: Uint8Array, isUrgent = false): Promise<PeerViewAnswer> {
     const { clock } = this.#member;
     for (const [id, { staleAtMs }] of this.#open) if (clock.nowMs() >= staleAtMs) this.#open.delete(id);
     const question = (isUrgent ? undefined : this.#open.get(peer.id)) ?? this.#start(peer, report);
@@ -68,7 +68,7 @@ export class PeerViews {
 
   #start({ id, peerUrls }: RemoteMember, report: Uint8Array): Question {
     const { clock } = this.#member;
-    const result = this.#asker.ask(peerUrls.join(), async (timeoutMs) => {
+    const result = this.#timeouts.call(peerUrls.join(), async (timeoutMs) => {
       const send = (url: string, ms: number): Promise<PeerViewAnswer> => this.#askAt(url, id, report, ms);
       const answer = await raceUrls(peerUrls, { timeoutMs, send }, clock);
       question.staleAtMs = answer.kind === "answer" ? clock.nowMs() + freshMs : 0;
@@ -79,17 +79,17 @@ export class PeerViews {
   }
 
   async #askAt(url: string, id: MemberId, report: Uint8Array, timeoutMs: number): Promise<PeerViewAnswer> {
-    if (this.#member.left.bars([url])) return brokenOff("--peers does not lead there", false);
+    if (this.#member.cloneGuard.blocks([url])) return noResponse("--peers does not lead there", false);
     const result = await this.#post(url, report, timeoutMs);
     if (result.kind !== "answer") return result;
     const { status, bytes } = result.value;
-    if (status === 404) return answered("foreign");
+    if (status === 404) return answered("unimplemented");
     try {
       const view = status === 200 ? decodeClusterStatusResponse(bytes) : undefined;
       const isItself = view?.header?.clusterId === this.#member.clusterId && view.header.memberId === id;
       return isItself ? answered(view) : { kind: "closed" };
     } catch (error) {
-      return brokenOff(errorText(error), true);
+      return noResponse(errorText(error), true);
     }
   }
 }

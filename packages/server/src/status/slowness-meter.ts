@@ -13,7 +13,7 @@
  * The price is that a verdict needs several slow samples, and that a CPU shortage can hide a slow disk.
  */
 import { type KnownSlowness, type SlowCause, slowCauses } from "@quorate/api";
-import { durationText, type MemberId, RepeatFilter, type Timer } from "@quorate/base";
+import { durationText, type MemberId, LogThrottle, type Timer } from "@quorate/base";
 import type { MemberObserver } from "@quorate/datadir";
 import type { MemberPorts } from "@quorate/member";
 import type { CpuShortage } from "@quorate/platform";
@@ -63,7 +63,7 @@ export class SlownessMeter {
   /** The verdict at the last sample. */
   current: readonly KnownSlowness[] = [];
   readonly #parts: SlownessParts;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   readonly #pauses = new RecentDelays(waitLimits);
   readonly #diskWaits = new RecentDelays(waitLimits);
   readonly #syncs = { wal: new RecentDelays(walLimits), database: new RecentDelays(databaseLimits) };
@@ -75,7 +75,7 @@ export class SlownessMeter {
 
   constructor(parts: SlownessParts) {
     this.#parts = parts;
-    this.#repeats = new RepeatFilter(() => parts.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => parts.clock.nowMs());
   }
 
   start(): void {
@@ -188,7 +188,7 @@ export class SlownessMeter {
   }
 
   #log(cause: SlowCause, reason: string): void {
-    if (cause !== "network" && this.#repeats.passes(cause))
+    if (cause !== "network" && this.#logThrottle.passes(cause))
       this.#parts.logger.log("warn", messages[cause], { reason, advice: slowCauses[cause].advice });
   }
 }

@@ -9,7 +9,7 @@ import {
 } from "@quorate/base";
 import { MemoryDisk, poolWith, VirtualClock } from "@quorate/base/testing";
 import {
-  type AnswerMemory,
+  type GrpcResponseLimiter,
   GrpcServer,
   Metadata,
   type ServerCall,
@@ -17,7 +17,7 @@ import {
   type GrpcStreamHandler,
   type GrpcUnaryHandler,
 } from "@quorate/grpc";
-import { type ClusterDirectory, Member, type PeerLink } from "@quorate/member";
+import { type PeerRpcPort, Member, type PeerLink } from "@quorate/member";
 import { openMember } from "@quorate/machine";
 import { Storage } from "@quorate/datadir";
 import type { ServerConfig } from "@quorate/config";
@@ -163,7 +163,7 @@ export class TestStream {
 }
 
 /** A cluster directory without other members. */
-const alone: ClusterDirectory = {
+const alone: PeerRpcPort = {
   members: () => Promise.resolve({ kind: "closed" }),
   versions: () => Promise.resolve({ kind: "closed" }),
   identity: () => Promise.resolve({ kind: "closed" }),
@@ -191,7 +191,7 @@ export class ServedMember {
   readonly clock: VirtualClock;
   readonly metrics: ServerMetrics;
   /** Memory of the responses that clients have not read. */
-  readonly answers: AnswerMemory;
+  readonly answers: GrpcResponseLimiter;
   readonly #handlers: Map<string, GrpcUnaryHandler> = new Map();
   readonly #streamHandlers: Map<string, GrpcStreamHandler> = new Map();
   readonly streams: OpenStreams;
@@ -266,7 +266,7 @@ export class ServedMember {
       random: new SeededRandom(1),
       disk,
       logger,
-      directory: alone,
+      peerRpc: alone,
       observer: metrics.store.observer,
     };
     const options = memberOptions(config, disk);

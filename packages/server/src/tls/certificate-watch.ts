@@ -1,4 +1,4 @@
-import { type Clock, type Logger, RepeatFilter, TaskGroup } from "@quorate/base";
+import { type Clock, type Logger, LogThrottle, TaskGroup } from "@quorate/base";
 import {
   type CertificateInUse,
   expiresSoon,
@@ -25,7 +25,7 @@ export class CertificateWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #policies: Readonly<Record<string, TlsPolicy | undefined>>;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   readonly #tasks: TaskGroup;
 
   /** @param policies by the side of the server that uses them. */
@@ -35,7 +35,7 @@ export class CertificateWatch {
     this.#clock = clock;
     this.#logger = logger;
     this.#policies = policies;
-    this.#repeats = new RepeatFilter(() => clock.nowMs(), dayMs);
+    this.#logThrottle = new LogThrottle(() => clock.nowMs(), dayMs);
     this.#tasks = new TaskGroup(clock);
   }
 
@@ -66,7 +66,7 @@ export class CertificateWatch {
     for (const watched of this.certificates()) {
       const { certificate, endMs } = watched;
       const isOver = endMs <= nowMs;
-      if (expiresSoon(watched, nowMs) && this.#repeats.passes(`${certificate.fingerprint256} ${isOver}`))
+      if (expiresSoon(watched, nowMs) && this.#logThrottle.passes(`${certificate.fingerprint256} ${isOver}`))
         this.#warn(watched, isOver);
     }
     this.#warnOfSubjects();
@@ -77,7 +77,7 @@ export class CertificateWatch {
     const refused = all.filter((one) => all.some((ca) => looksSelfSigned(one.certificate, ca.certificate)));
     const message =
       "a certificate has the same subject as its CA, so Quorate and other programs with OpenSSL refuse it; issue it again with another subject (CN)";
-    for (const { file } of refused) if (this.#repeats.passes(file)) this.#logger.log("warn", message, { file });
+    for (const { file } of refused) if (this.#logThrottle.passes(file)) this.#logger.log("warn", message, { file });
   }
 
   #warn(watched: Watched, isOver: boolean): void {

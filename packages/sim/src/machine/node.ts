@@ -17,7 +17,7 @@ import { DiskPort } from "../disk/disk-port.ts";
 import { type CrashMode, SimDisk } from "../disk/disk.ts";
 import { copyOfData, type DataFacts, newData } from "../timelines/data-facts.ts";
 import type { GlobalLog } from "../invariants/global-log.ts";
-import { directoryFor } from "../network/cluster-directory.ts";
+import { directoryFor } from "../network/peer-rpc-port.ts";
 import type { Host } from "../network/host.ts";
 import { type Network, NodeLink } from "../network/network.ts";
 import { lineOf, type RunPlan } from "../plan.ts";
@@ -259,7 +259,7 @@ export class SimNode implements Host {
       random: new RandomStream(plan.seed, `member ${this.name} ${this.boots}`),
       disk,
       logger: this.#logger(process),
-      directory: directoryFor(network, this, process),
+      peerRpc: directoryFor(network, this, process),
       ...waitingPortsOf(this),
     };
     const options = this.#options();

@@ -1,4 +1,4 @@
-import { answered, brokenOff, timedOut } from "@quorate/base";
+import { answered, noResponse, timedOut } from "@quorate/base";
 import type { IdentityAnswer } from "@quorate/member";
 import { EventKind, type SimProcess } from "../time/scheduler.ts";
 import type { Host } from "./host.ts";
@@ -40,7 +40,7 @@ export function post(network: Network, call: IdentityCall, waitedMs = 0): Promis
         resolve(answer);
       });
     };
-    const broken = (): void => respond(brokenOff("the connection was closed", isOpen));
+    const broken = (): void => respond(noResponse("the connection was closed", isOpen));
     if (there.cut || back.cut || (host.powerLost && host.process === undefined)) {
       const pauseMs = waitedMs + firstRepeatMs;
       if (waitedMs + pauseMs >= timeoutMs) return;

@@ -10,7 +10,7 @@ import {
   recoverCluster,
   type ToolPorts,
 } from "@quorate/machine";
-import { directoryFor } from "../network/cluster-directory.ts";
+import { directoryFor } from "../network/peer-rpc-port.ts";
 import { ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { SimProcess } from "../time/scheduler.ts";
@@ -43,17 +43,17 @@ async function run(
   const { network, scheduler, plan, workstation } = site;
   const process = new SimProcess(workstation.number);
   const random = new RandomStream(plan.seed, `command ${++workstation.boots}`);
-  const directory = directoryFor(network, on, process);
+  const peerRpc = directoryFor(network, on, process);
   let sent = 0;
-  const identity: typeof directory.identity = (urls, body, ms, over) => {
+  const identity: typeof peerRpc.identity = (urls, body, ms, over) => {
     if (!process.alive) return new Promise(() => undefined);
-    const answer = directory.identity(urls, body, ms, over);
+    const answer = peerRpc.identity(urls, body, ms, over);
     if (!body.startsWith('{"report"') && ++sent === cut) process.alive = false;
     return answer;
   };
   let hasSucceeded = false;
   void command({
-    directory: { ...directory, identity },
+    peerRpc: { ...peerRpc, identity },
     clock: new ProcessClock(scheduler, process, workstation.time, random, workstation.speed),
     random,
     without: without.map(({ name, url }) => ({ text: name, has: (other: string) => other === url })),

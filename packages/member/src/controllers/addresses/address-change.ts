@@ -1,5 +1,5 @@
 import { KvError } from "@quorate/api";
-import { hexId, type Job, type LogFields, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, type Job, type LogFields, type MemberId, noMember, LogThrottle } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import type { MemberContext } from "../../context.ts";
 import { checkPeer } from "../joining/peer-check.ts";
@@ -10,7 +10,7 @@ import type { MembershipChanges } from "../../membership/1-request/changes.ts";
 import type { PeerUpdater } from "../../membership/4-effect/peer-updater.ts";
 
 /** A member that is not found is reported after this number of election timeouts. Members start one after the other. */
-const patienceElections = 3;
+const timeoutElections = 3;
 
 /**
  * Returns another spelling of URLs, with a zero before the port. Members refuse a URL that another member has, but
@@ -36,7 +36,7 @@ export class AddressChange {
   readonly #context: MemberContext;
   readonly #changes: Pick<MembershipChanges, "recordUrls">;
   readonly #peers: Pick<PeerUpdater, "redirect">;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   readonly #startedMs: number;
   /** The entries of the list that still need something from this process. */
   readonly #listed: Map<string, readonly string[]>;
@@ -52,7 +52,7 @@ export class AddressChange {
     this.#changes = changes;
     this.#peers = peers;
     this.#job = context.serviceTasks.job();
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs());
     this.#startedMs = context.clock.nowMs();
     this.#listed = new Map(context.options.addressesChanged === true ? context.options.initialCluster : []);
   }
@@ -75,7 +75,7 @@ export class AddressChange {
 
   /** @returns whether nothing is left to do for this name. */
   async #attempt(name: string, urls: readonly string[], isPublished: boolean): Promise<boolean> {
-    const { directory, localId, membership, options } = this.#context;
+    const { peerRpc, localId, membership, options } = this.#context;
     const isSelf = name === options.name;
     const member = isSelf ? membership.get(localId) : this.#listedAs(name, urls);
     if (member === undefined) {
@@ -89,7 +89,7 @@ export class AddressChange {
       return isPublished;
     }
     const isHalfRecorded = member.peerUrls.join() === respelled(urls, member.id).join();
-    if (isSelf && !(await directory.sameUrls(urls, options.advertisePeerUrls)).same) {
+    if (isSelf && !(await peerRpc.sameUrls(urls, options.advertisePeerUrls)).same) {
       const reason = `--initial-advertise-peer-urls is ${options.advertisePeerUrls.join()}; give both flags the URLs of this member`;
       this.#warn(name, urls, reason);
       return true;
@@ -113,7 +113,7 @@ export class AddressChange {
     }
     if (!isSelf) this.#peers.redirect(member.id, urls);
     const isCounted =
-      listed.handshake === undefined || isSelf || this.#context.identity.peer(member.id).standing === "trusted";
+      listed.handshake === undefined || isSelf || this.#context.identity.peer(member.id).trust === "trusted";
     return isPublished && isCounted && (await this.#record(member, urls));
   }
 
@@ -146,11 +146,11 @@ export class AddressChange {
 
   #warnLater(name: string, urls: readonly string[], reason: string): void {
     const { clock, options } = this.#context;
-    if (clock.nowMs() - this.#startedMs >= patienceElections * options.electionMs) this.#warn(name, urls, reason);
+    if (clock.nowMs() - this.#startedMs >= timeoutElections * options.electionMs) this.#warn(name, urls, reason);
   }
 
   #warn(name: string, urls: readonly string[], reason: string): void {
-    if (this.#context.serviceTasks.isStopped || !this.#repeats.passes(`${name} ${reason}`)) return;
+    if (this.#context.serviceTasks.isStopped || !this.#logThrottle.passes(`${name} ${reason}`)) return;
     const fields: LogFields = {
       name,
       "listed-peer-urls": [...urls],

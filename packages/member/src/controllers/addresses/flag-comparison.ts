@@ -1,5 +1,5 @@
 import { ctlAdvice, shellWord } from "@quorate/api";
-import { hexId, type LogLevel, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, type LogLevel, noMember, LogThrottle } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { memberIdFor } from "@quorate/datadir";
 import type { MemberContext } from "../../context.ts";
@@ -9,7 +9,7 @@ import { viewOf } from "../../membership/2-decision/reconfiguration.ts";
 /** The value of `--initial-advertise-peer-urls` if the operator has given none. */
 export const defaultPeerUrl = "http://localhost:2380";
 /** Without a leader, the stored members are compared after this number of election timeouts. */
-const patienceElections = 3;
+const timeoutElections = 3;
 
 type Listed = readonly [name: string, urls: readonly string[]];
 
@@ -23,20 +23,20 @@ const listText = (listed: readonly Listed[]): string =>
 export class FlagComparison {
   readonly #context: MemberContext;
   readonly #compareFromMs: number;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   #isDone = false;
 
   constructor(context: MemberContext) {
     this.#context = context;
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
-    this.#compareFromMs = context.clock.nowMs() + patienceElections * context.options.electionMs;
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs());
+    this.#compareFromMs = context.clock.nowMs() + timeoutElections * context.options.electionMs;
   }
 
   onTick(isPublished: boolean): void {
     const { clock, localId, membership } = this.#context;
     if (this.#isDone || (!isPublished && clock.nowMs() < this.#compareFromMs)) return;
     const self = membership.get(localId);
-    if (self === undefined || !(isPublished || this.#repeats.passes("flags"))) return;
+    if (self === undefined || !(isPublished || this.#logThrottle.passes("flags"))) return;
     this.#isDone = isPublished;
     this.#compareMembers(self);
     this.#compareAddresses(self).catch((error: unknown) => this.#context.fail(error));
@@ -95,9 +95,9 @@ export class FlagComparison {
   }
 
   async #compareAddresses(self: MemberRecord): Promise<void> {
-    const { directory, localId, membership, options } = this.#context;
+    const { peerRpc, localId, membership, options } = this.#context;
     const differ = async (a: readonly string[], b: readonly string[]): Promise<boolean> =>
-      a.join() !== b.join() && !(await directory.sameUrls(a, b)).same;
+      a.join() !== b.join() && !(await peerRpc.sameUrls(a, b)).same;
     const advertised = options.advertisePeerUrls;
     // `AddressChange` acts on a list that fits this member, and says what it cannot do.
     const listed = options.initialCluster.get(options.name) ?? [];

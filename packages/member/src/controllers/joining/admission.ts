@@ -1,5 +1,5 @@
 /**
- * Decides who may join, and who may give the orders of `quorate recover`. Both use the peer port, which asks for no user.
+ * Decides who may join, and who may make the admin calls of `quorate recover`. Both use the peer port, which asks for no user.
  * The members set the conditions, and the flags of the caller grant nothing.
  * `docs/reference/security.md` has the table.
  */
@@ -19,14 +19,14 @@ import {
 
 type Published = Pick<MemberRecord, "name" | "peerUrls" | "clientUrls"> & { readonly profile: Profile | undefined };
 
-export interface Terms {
+export interface AdmissionRules {
   readonly hasUsers: boolean;
   /** The members that have published. */
   readonly members: readonly Published[];
   userOf(name: string): "root" | "limited" | "unknown";
 }
 
-export function termsOf(stateMachine: StateMachine): Terms {
+export function termsOf(stateMachine: StateMachine): AdmissionRules {
   const { auth, membership } = stateMachine;
   const started = membership.list().filter(({ clientUrls }) => clientUrls.length > 0);
   return {
@@ -40,7 +40,7 @@ export function termsOf(stateMachine: StateMachine): Terms {
 }
 
 /** Returns why the certificate of the caller is too weak for the rights of a member. */
-export function whyDistrusted(terms: Terms, caller: PeerCaller): string | undefined {
+export function whyDistrusted(terms: AdmissionRules, caller: PeerCaller): string | undefined {
   if (caller.kind !== "client" || !terms.hasUsers) return undefined;
   if (caller.isRevoked) return "this certificate is revoked for the client port";
   const user = terms.userOf(caller.name);
@@ -68,7 +68,7 @@ const guardsClientPort = ({ clientUrls, peerUrls, profile }: Published): boolean
  * Tells whether the cluster admits only known or announced machines. One protected member with etcd's flags is enough,
  * so that an admitted machine cannot open the cluster for others.
  */
-const isGuarded = ({ hasUsers, members }: Terms): boolean =>
+const isGuarded = ({ hasUsers, members }: AdmissionRules): boolean =>
   members.some((member) => member.profile?.reserve === undefined && (hasUsers || guardsClientPort(member)));
 
 /**
@@ -77,7 +77,7 @@ const isGuarded = ({ hasUsers, members }: Terms): boolean =>
  */
 export type JoinerMatch = "announced" | "own-urls" | "own-name" | "none";
 
-export function whyNotAdmitted(terms: Terms, caller: PeerCaller, match: JoinerMatch): string | undefined {
+export function whyNotAdmitted(terms: AdmissionRules, caller: PeerCaller, match: JoinerMatch): string | undefined {
   if (match === "announced") return undefined;
   const isKnown = match === "own-urls" || (match === "own-name" && caller.kind !== "anonymous");
   if (isKnown || !isGuarded(terms)) return whyDistrusted(terms, caller);

@@ -3,24 +3,24 @@ import { memberText } from "@quorate/api";
 import { answered } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { checkedPeerUrls } from "@quorate/datadir";
-import type { Reach } from "../../peer-rpc/questions.ts";
+import type { ReachabilityResult } from "../../peer-rpc/methods.ts";
 import { reach, unreachableError } from "../../peer-rpc/reach.ts";
 import type { MemberContext } from "../../context.ts";
 import { badUrls, toChangeError } from "../../membership/2-decision/change-refusals.ts";
 
 /** Lets this member and all connected ones call the machine. Members of etcd cannot. @throws KvError */
 export async function checkPeer(context: MemberContext, given: readonly string[], token: string): Promise<void> {
-  const { clusterId, identity, link, localId, machines, membership } = context;
+  const { clusterId, identity, link, localId, rpc, membership } = context;
   const urls = checkedPeerUrls(given);
   if (urls === undefined) throw toChangeError(badUrls(given));
-  const failuresOf = async (member: MemberRecord): Promise<Reach[]> => {
+  const failuresOf = async (member: MemberRecord): Promise<ReachabilityResult[]> => {
     // After a move of several members, only their handshakes have their addresses.
     const at = [...new Set([...member.peerUrls, ...(identity.peer(member.id).handshake?.peerUrls ?? [])])];
     const result =
       member.id === localId
-        ? answered(await reach(machines, urls, token))
-        : await machines.ask(at, "reach", { clusterId, urls, token }, { workMs: machines.deadlines.lastMs });
-    if (result.kind === "foreign" || result.kind === "closed") return [];
+        ? answered(await reach(rpc, urls, token))
+        : await rpc.call(at, "reach", { clusterId, urls, token }, { workMs: rpc.deadlines.lastMs });
+    if (result.kind === "unimplemented" || result.kind === "closed") return [];
     if (result.kind === "unknown")
       return [{ why: `It is unknown whether ${memberText(member)} reaches it (${result.why})`, isLate: true }];
     const { why, isLate } = result.value;

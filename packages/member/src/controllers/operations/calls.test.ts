@@ -10,7 +10,7 @@ import {
   newPlan,
   ProtoError,
 } from "@quorate/api";
-import { AbortError, answered, brokenOff, fromHex, hexId, noMember, timedOut, toHex } from "@quorate/base";
+import { AbortError, answered, noResponse, fromHex, hexId, noMember, timedOut, toHex } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { memberKey, pendingKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
@@ -80,7 +80,7 @@ describe("the decisions of the leader", () => {
   test("a plan is refused while an operation runs, with what that one waits for", async () => {
     const leader = new ScriptedLeader("- - -");
     leader.begin(swap);
-    const refusal = () => refusalOf(() => leader.decisions.plan([add("m5")]));
+    const refusal = () => refusalOf(() => leader.requestHandler.plan([add("m5")]));
     const advice = "Wait for its end, or run `quoratectl --endpoints http://m1:2379 member cancel`.";
     expect(refusal()).toBe(
       `OPERATION_RUNNING: Operation op (--add m4=http://m4:2380 --remove m3) is running. ${advice}`,
@@ -128,17 +128,18 @@ describe("the decisions of the leader", () => {
       ({ stateMachine }) => Object.defineProperty(stateMachine.membership, "removedCount", { value: 40_000 }),
       /^TOO_MANY_REMOVED/,
     ],
-  ])("the leader judges a plan when %s", (_what, change, verdict) => {
+  ])("the leader judges a plan when %s", (_what, change, decision) => {
     const leader = new ScriptedLeader("- - - -? -?");
     change(leader);
-    expect(refusalOf(() => leader.decisions.plan([add("m6"), edit("remove", "m3"), edit("promote", "m5")]))).toMatch(
-      verdict,
-    );
+    expect(
+      refusalOf(() => leader.requestHandler.plan([add("m6"), edit("remove", "m3"), edit("promote", "m5")])),
+    ).toMatch(decision);
   });
 
   test("the leader stores no operation with an unusable URL, an old configuration or a lower tolerance", () => {
     const leader = new ScriptedLeader("- - -");
-    const start = (...given: Parameters<typeof request>) => refusalOf(() => leader.decisions.start(request(...given)));
+    const start = (...given: Parameters<typeof request>) =>
+      refusalOf(() => leader.requestHandler.start(request(...given)));
     expect(start([{ ...add("m4"), peerUrls: ["http://[:::]:2380"] }])).toMatch(/^MEMBER_BAD_URLS/);
     expect(start(swap, { configuration: "old" })).toMatch(/^MEMBERS_CHANGED/);
     expect(start([edit("remove", "m3")])).toMatch(/^LOWERS_TOLERANCE/);
@@ -170,7 +171,7 @@ describe("the decisions of the leader", () => {
     const leader = new ScriptedLeader("- - -");
     leader.begin([twoUrls, removal]);
     let found = "";
-    const refusal = refusalOf(() => (found = leader.decisions.repeated(request([], more))?.id ?? "new"));
+    const refusal = refusalOf(() => (found = leader.requestHandler.repeated(request([], more))?.id ?? "new"));
     expect(found || refusal.split(":")[0]).toBe(expected);
   });
 
@@ -178,9 +179,9 @@ describe("the decisions of the leader", () => {
     const leader = new ScriptedLeader("- - -");
     leader.begin(swap);
     await leader.run();
-    const cancel = (id: string) => [leader.decisions.cancel(id).state, ...leader.apply()];
+    const cancel = (id: string) => [leader.requestHandler.cancel(id).state, ...leader.apply()];
     expect([cancel(""), cancel("op")]).toEqual([["running", "ending as cancelled"], ["running"]]);
-    expect(leader.decisions.withProgress(leader.operation)).toEqual(leader.operation);
+    expect(leader.requestHandler.withProgress(leader.operation)).toEqual(leader.operation);
     expect([await leader.run(), cancel("op"), leader.operation.reason]).toEqual([
       ["removed m4", "cancelled"],
       ["cancelled"],
@@ -198,7 +199,7 @@ describe("the decisions of the leader", () => {
     leader.begin([edit("demote", "m3")], { allowLowerTolerance: true });
     const refusals = [];
     while ((await leader.tick()).length > 0)
-      refusals.push(refusalOf(() => leader.decisions.cancel("op")).split(".")[0]);
+      refusals.push(refusalOf(() => leader.requestHandler.cancel("op")).split(".")[0]);
     const late = "TOO_LATE_TO_CANCEL: Operation op is changing the voters already, and will finish";
     expect(refusals).toEqual([late, late, "TOO_LATE_TO_CANCEL: Operation op has succeeded"]);
   });
@@ -206,7 +207,7 @@ describe("the decisions of the leader", () => {
   test("the progress of an operation has its done steps, and how far each connected learner is", async () => {
     const leader = new ScriptedLeader("-");
     leader.begin(["m2", "m3", "m4", "m5", "m6"].map((name) => add(name)));
-    const progress = () => leader.decisions.withProgress(leader.operation);
+    const progress = () => leader.requestHandler.withProgress(leader.operation);
     leader.peer("", { isConnected: true });
     expect(progress()).toMatchObject({ stepsDone: 0, waitingFor: "", catchUps: [] });
     await leader.run();
@@ -221,7 +222,7 @@ describe("the decisions of the leader", () => {
       { member: "m5", unit: "entries", done: 0, total: 10 },
     ]);
     const ended = { ...leader.operation, state: "failed" };
-    expect(leader.decisions.withProgress(ended)).toEqual(ended);
+    expect(leader.requestHandler.withProgress(ended)).toEqual(ended);
   });
 });
 
@@ -229,7 +230,11 @@ describe("calls about operations", () => {
   function serving(leadName = "m1") {
     const member = new ScriptedLeader("- - -");
     const requests = { isServing: true, reads: 0, whenLinearizable: async () => void (requests.reads += 1) };
-    const parts = { ...member.parts, decisions: member.decisions, leadership: new Leadership(member.context) };
+    const parts = {
+      ...member.parts,
+      requestHandler: member.requestHandler,
+      leadership: new Leadership(member.context),
+    };
     const operations = new MemberOperations(member.context, parts, requests);
     const follow = (name: string): void => {
       member.node.role = name === "m1" ? "leader" : "follower";
@@ -399,7 +404,7 @@ describe("calls about operations", () => {
       { ...member.operation, waitingFor: "this member does not reach a leader" },
     ]);
     follow("m1");
-    member.decisions.cancel("");
+    member.requestHandler.cancel("");
     await member.run();
     follow("m2");
     answerWith(response("of the leader"));
@@ -543,7 +548,7 @@ describe("the check of a machine that wants to join", () => {
   test.each([
     [itself, undefined],
     [{ kind: "closed" }, "connection refused"],
-    [brokenOff("e".repeat(121), true), "e".repeat(120)],
+    [noResponse("e".repeat(121), true), "e".repeat(120)],
     [timedOut(4000, true), "did not answer within 4 s"],
     [answered({ status: 400, body: "" }), "another program answers there"],
     [answered({ status: 404, body: "" }), "another program answers there"],

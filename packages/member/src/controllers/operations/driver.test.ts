@@ -94,7 +94,7 @@ describe("when a leader decides", () => {
     expect([1, 2, 3, 4].map(afterApplying)).toEqual([["removed m4"], ["removed m5"], ["succeeded"], []]);
     leader.begin([edit("remove", "m6")], { id: "second" });
     expect([afterApplying(), leader.pending]).toEqual([[], []]);
-    leader.decisions.cancel("");
+    leader.requestHandler.cancel("");
     expect([1, 2].map(afterApplying)).toEqual([["ending as cancelled"], ["cancelled"]]);
   });
 });
@@ -297,7 +297,7 @@ describe("values of a newer release", () => {
     const leader = await driving("- - -", swap);
     const { plan } = leader.operation;
     rewrite(leader, { plan: plan && { ...plan, edits: [...plan.edits, edit("spare", "m2")] } });
-    expect(leader.decisions.withProgress(leader.operation).stepsDone).toBe(1);
+    expect(leader.requestHandler.withProgress(leader.operation).stepsDone).toBe(1);
     expect(await leader.run()).toEqual(["ending as failed", "removed m4", "failed"]);
     expect(leader.operation.reason).toBe("the leader runs an earlier release, which cannot execute --spare m2");
     expect(leader.operation.plan?.edits.map(({ action }) => action)).toEqual(["add", "remove", "spare"]);
@@ -308,8 +308,8 @@ describe("values of a newer release", () => {
     rewrite(leader, { ending: "superseded" });
     expect(await leader.run()).toEqual(["removed m4", "failed"]);
     rewrite(leader, { state: "archived" });
-    expect([await leader.run(), leader.decisions.withProgress(leader.operation).state]).toEqual([[], "archived"]);
-    expect(() => leader.decisions.cancel("op")).toThrow(expect.objectContaining({ reason: "TOO_LATE_TO_CANCEL" }));
+    expect([await leader.run(), leader.requestHandler.withProgress(leader.operation).state]).toEqual([[], "archived"]);
+    expect(() => leader.requestHandler.cancel("op")).toThrow(expect.objectContaining({ reason: "TOO_LATE_TO_CANCEL" }));
   });
 });
 
@@ -493,7 +493,7 @@ describe("leaving members", () => {
     const asking = new ScriptedLeader("- -?");
     telling.onPost = () => Promise.reject(bug);
     enter(telling, [], ["m2"]);
-    asking.context.identity.greet = () => Promise.reject(bug);
+    asking.context.identity.exchangeHandshakes = () => Promise.reject(bug);
     asking.begin([edit("promote", "m2")]);
     expect([await telling.run(), await asking.run(), telling.failures, asking.failures]).toEqual([
       [],

@@ -23,7 +23,7 @@ import {
   stepsFor,
   survivesLess,
 } from "@quorate/api";
-import { invariant, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { invariant, type MemberId, noMember, LogThrottle } from "@quorate/base";
 import { pinRow, pinsAfter, profileOf, runningOperation } from "@quorate/datadir";
 import type { MemberContext } from "../../context.ts";
 import type { Leadership } from "../../elections/leadership.ts";
@@ -53,7 +53,7 @@ export class OperationDriver {
   readonly #readiness: Readiness;
   readonly #leadership: Pick<Leadership, "beginTransfer">;
   readonly #checks: StepChecks;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   #led = { term: 0, sinceMs: 0 };
   /** Why the operation waits, and since when. `key` names the term and the operation. */
   #waiting: { readonly key: string; readonly text: string; readonly sinceMs: number } | undefined;
@@ -72,7 +72,7 @@ export class OperationDriver {
     this.#readiness = readiness;
     this.#leadership = leadership;
     this.#checks = new StepChecks(context, readiness, () => this.advance());
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs());
   }
 
   /** Whether this member leads, and knows enough for a decision. */
@@ -125,7 +125,7 @@ export class OperationDriver {
       this.#context.serviceTasks.isStopped
     )
       return;
-    if (identity.peer(lead).standing === "unknown" || supports(this.#context, lead, "operations")) return;
+    if (identity.peer(lead).trust === "unknown" || supports(this.#context, lead, "operations")) return;
     if (membership.get(localId)?.isLearner !== false) return;
     this.#nextClaimMs = clock.nowMs() + 3 * options.electionMs;
     node.transferLeader(localId);
@@ -249,7 +249,7 @@ export class OperationDriver {
     const waitedMs = clock.nowMs() - sinceMs;
     if (waitedMs >= operation.waitTimeoutMs) {
       this.end(operation, "failed", `${text}, and the time limit of ${operation.waitTimeoutMs / 1000} s is over`);
-    } else if (waitedMs >= warnAfterMs && this.#repeats.passes(`${key} ${text}`)) {
+    } else if (waitedMs >= warnAfterMs && this.#logThrottle.passes(`${key} ${text}`)) {
       const advice = "to end it, run `quoratectl member cancel`";
       logger.log("warn", "a change of members waits", { "operation-id": operation.id, reason: text, advice });
     }

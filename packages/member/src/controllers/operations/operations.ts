@@ -21,17 +21,17 @@ import {
 } from "@quorate/api";
 import { AbortError, fromHex, noMember, type Signal, sleepOn, toHex } from "@quorate/base";
 import { allOperations, findOperation, runningOperation, storedOperations } from "@quorate/datadir";
-import type { ForwardedAnswer, OperationCall } from "../../peer-rpc/questions.ts";
+import type { ForwardedAnswer, OperationCall } from "../../peer-rpc/methods.ts";
 import type { MemberContext } from "../../context.ts";
 import type { Leadership } from "../../elections/leadership.ts";
 import { changesMax } from "../../membership/3-proposal/change-queue.ts";
 import { toChangeError } from "../../membership/2-decision/change-refusals.ts";
 import { supports } from "../../membership/facts/support.ts";
 import type { Requests } from "../../requests/requests.ts";
-import { type DecisionParts, type Decisions, operationsUnsupported } from "./decisions.ts";
+import { type OperationRequestParts, type OperationRequestHandler, operationsUnsupported } from "./request-handler.ts";
 
-type Parts = Pick<DecisionParts, "driver" | "log"> & {
-  readonly decisions: Decisions;
+type Parts = Pick<OperationRequestParts, "driver" | "log"> & {
+  readonly requestHandler: OperationRequestHandler;
   readonly leadership: Pick<Leadership, "untilChange">;
 };
 
@@ -46,14 +46,14 @@ export class MemberOperations {
   readonly #context: MemberContext;
   readonly #parts: Parts;
   readonly #requests: Pick<Requests, "isServing" | "whenLinearizable">;
-  readonly #decisions: Decisions;
+  readonly #requestHandler: OperationRequestHandler;
   #waiting = 0;
 
   constructor(context: MemberContext, parts: Parts, requests: Pick<Requests, "isServing" | "whenLinearizable">) {
     this.#context = context;
     this.#parts = parts;
     this.#requests = requests;
-    this.#decisions = parts.decisions;
+    this.#requestHandler = parts.requestHandler;
   }
 
   /** The running operation, as applied here. */
@@ -77,7 +77,7 @@ export class MemberOperations {
 
   /** Resolves when the cluster has stored the operation. */
   async apply(request: ApplyRequest, signal?: Signal): Promise<Operation> {
-    const first = this.#decisions.repeated(request);
+    const first = this.#requestHandler.repeated(request);
     if (first !== undefined && !isRunning(first)) return first;
     return decodeOperation(await this.#call("apply", encodeApplyRequest(request), signal));
   }
@@ -99,7 +99,7 @@ export class MemberOperations {
     if (known !== undefined && !isRunning(known) && id !== "") return known;
     const request = encodeOperationRequest({ id });
     if (known === undefined) return decodeOperation(await this.#call("get", request, signal));
-    const response = this.#isLeaderForeign ? undefined : await this.#attempt("get", request, signal);
+    const response = this.#leaderRunsEtcd ? undefined : await this.#attempt("get", request, signal);
     return response === undefined
       ? { ...known, waitingFor: "this member does not reach a leader" }
       : decodeOperation(response);
@@ -133,11 +133,9 @@ export class MemberOperations {
     }
   }
 
-  get #isLeaderForeign(): boolean {
+  get #leaderRunsEtcd(): boolean {
     const { identity, lead } = this.#context;
-    return (
-      lead !== noMember && identity.peer(lead).standing !== "unknown" && !supports(this.#context, lead, "operations")
-    );
+    return lead !== noMember && identity.peer(lead).trust !== "unknown" && !supports(this.#context, lead, "operations");
   }
 
   #call(call: OperationCall, request: Uint8Array, signal: Signal | undefined): Promise<Uint8Array> {
@@ -147,10 +145,10 @@ export class MemberOperations {
       for (; ; await this.#pause(retryMs, signal)) {
         const leader = this.#context.membership.get(this.#context.lead);
         // During an operation, a member that can drive it claims the leadership.
-        if (leader !== undefined && this.#isLeaderForeign && this.running === undefined) {
+        if (leader !== undefined && this.#leaderRunsEtcd && this.running === undefined) {
           throw call === "plan" || call === "apply"
             ? operationsUnsupported([nameOrId(leader)])
-            : this.#decisions.notFound(decodeOperationRequest(request).id);
+            : this.#requestHandler.notFound(decodeOperationRequest(request).id);
         }
         const response = await this.#attempt(call, request, signal);
         if (response !== undefined) return response;
@@ -165,12 +163,12 @@ export class MemberOperations {
     request: Uint8Array,
     signal: Signal | undefined,
   ): Promise<Uint8Array | undefined> {
-    const { clusterId, lead, localId, machines, membership } = this.#context;
+    const { clusterId, lead, localId, rpc, membership } = this.#context;
     if (lead === localId) return await this.#decide(call, request, signal);
     const leader = membership.get(lead);
     if (leader === undefined) return undefined;
-    const question = { clusterId, call, request: toHex(request) };
-    const asked = machines.ask(leader.peerUrls, "operation", question, { workMs: machines.deadlines.firstMs });
+    const forwarded = { clusterId, call, request: toHex(request) };
+    const asked = rpc.call(leader.peerUrls, "operation", forwarded, { workMs: rpc.deadlines.firstMs });
     const result = await this.#parts.leadership.untilChange(asked);
     if (result?.kind !== "answer") return undefined;
     const { refusal, response } = result.value;
@@ -196,27 +194,27 @@ export class MemberOperations {
 
   #decideNow(call: OperationCall, request: Uint8Array): Uint8Array | undefined {
     const { driver, log } = this.#parts;
-    const decisions = this.#decisions;
+    const requestHandler = this.#requestHandler;
     if (!log.isCurrent) return undefined;
     if (call === "get") {
       const { id } = decodeOperationRequest(request);
       const operation = findOperation(this.#context.storage.stateMachine.extension, id);
-      if (operation === undefined) throw decisions.notFound(id);
-      return encodeOperation(decisions.withProgress(operation));
+      if (operation === undefined) throw requestHandler.notFound(id);
+      return encodeOperation(requestHandler.withProgress(operation));
     }
     // An action of the policy ends soon, so an operator waits for it and is not refused.
     if (call !== "cancel" && this.running !== undefined && isByPolicy(this.running)) return undefined;
     if (call === "apply") {
       const apply = decodeApplyRequest(request);
-      const first = decisions.repeated(apply);
-      if (first === undefined && driver.mayDecide) decisions.start(apply);
+      const first = requestHandler.repeated(apply);
+      if (first === undefined && driver.mayDecide) requestHandler.start(apply);
       if (first === undefined) return undefined;
       driver.advance();
-      return encodeOperation(decisions.withProgress(first));
+      return encodeOperation(requestHandler.withProgress(first));
     }
     if (!driver.mayDecide) return undefined;
-    if (call === "plan") return encodePlan(decisions.plan(decodePlanRequest(request).edits));
-    return encodeOperation(decisions.cancel(decodeOperationRequest(request).id));
+    if (call === "plan") return encodePlan(requestHandler.plan(decodePlanRequest(request).edits));
+    return encodeOperation(requestHandler.cancel(decodeOperationRequest(request).id));
   }
 
   async #pause(ms: number, signal: Signal | undefined): Promise<void> {

@@ -52,7 +52,7 @@ export class StepChecks {
     const obstacle = obstacles.find(({ isProgress }) => !isProgress) ?? obstacles[0];
     if (this.#answers !== undefined) this.#lastObstacle = obstacle ?? asking;
     if (obstacle !== undefined || this.#answers !== undefined) return obstacle;
-    this.#job.run(() => this.#ask(learners.map(({ id }) => id)));
+    this.#job.run(() => this.#poll(learners.map(({ id }) => id)));
     return this.#lastObstacle;
   }
 
@@ -67,7 +67,7 @@ export class StepChecks {
     return { text: `${edit.member} ${why.text}${at}`, isProgress: why.kind === "catching-up" };
   }
 
-  async #ask(learners: readonly MemberId[]): Promise<void> {
+  async #poll(learners: readonly MemberId[]): Promise<void> {
     const { localId, membership } = this.#context;
     const asked = membership
       .list()

@@ -26,23 +26,23 @@ import {
   stoppingRow,
   storedOperations,
 } from "@quorate/datadir";
-import type { RunPhase } from "../../peer-rpc/questions.ts";
+import type { RunPhase } from "../../peer-rpc/methods.ts";
 import type { Requests } from "../../requests/requests.ts";
 import type { MemberContext } from "../../context.ts";
-import type { Replacement } from "../joining/replacement.ts";
+import type { RejoinHandler } from "../joining/rejoin-handler.ts";
 import { lacks } from "../../membership/facts/support.ts";
 import { layoutOf } from "../operations/cluster-layout.ts";
-import type { DecisionParts, Decisions } from "../operations/decisions.ts";
+import type { OperationRequestParts, OperationRequestHandler } from "../operations/request-handler.ts";
 import {
   actionText,
   decidePolicy,
   type PolicyAction,
   type PolicyFacts,
   type PolicyMember,
-  type PolicyVerdict,
-} from "./verdict.ts";
+  type PolicyDecision,
+} from "./decision.ts";
 import { shutdownLimits } from "./shutdown-limits.ts";
-import { mayBeReady, mayStop } from "./wait-verdict.ts";
+import { mayBeReady, mayStop } from "./wait-decision.ts";
 
 /** A member is steady after this number of election timeouts. Each recent action for it doubles that. */
 const steadyElections = 10;
@@ -54,9 +54,9 @@ const recentMs = 30 * 60_000;
  */
 const waitElections = { voters: 3, leader: 1.5 } as const;
 
-export interface PolicyParts extends Pick<DecisionParts, "driver" | "readiness"> {
-  readonly decisions: Pick<Decisions, "begin">;
-  readonly replacement: Pick<Replacement, "isReplacing">;
+export interface PolicyParts extends Pick<OperationRequestParts, "driver" | "readiness"> {
+  readonly requestHandler: Pick<OperationRequestHandler, "begin">;
+  readonly rejoinHandler: Pick<RejoinHandler, "isReplacing">;
   readonly requests: Pick<Requests, "proposeExtension">;
 }
 
@@ -86,17 +86,17 @@ export class Policy {
     this.#observe();
     const hasChoice =
       membership.confState().learners.length > 0 || settingsOf(storage.stateMachine.extension).leaderZone !== "";
-    if (!hasChoice || !this.#parts.driver.mayDecide || this.#parts.replacement.isReplacing) return;
-    const next = this.#verdict()?.next;
+    if (!hasChoice || !this.#parts.driver.mayDecide || this.#parts.rejoinHandler.isReplacing) return;
+    const next = this.#decision()?.next;
     if (next?.inMs === 0) this.#start(next);
   }
 
   /** Undefined unless this member leads, and the policy applies to some member. */
   status(): PolicyStatus | undefined {
-    const verdict = this.#context.node.role === "leader" ? this.#verdict() : undefined;
-    const { next, notes = [] } = verdict ?? {};
+    const decision = this.#context.node.role === "leader" ? this.#decision() : undefined;
+    const { next, notes = [] } = decision ?? {};
     const action = { next: next ? actionText(next) : "", reason: next?.reason ?? "", inMs: Math.ceil(next?.inMs ?? 0) };
-    return verdict && { ...action, notes: [...notes] };
+    return decision && { ...action, notes: [...notes] };
   }
 
   /** Tells whether a member that starts or stops may go on. After false, that member retries, perhaps at a new leader. */
@@ -199,7 +199,7 @@ export class Policy {
     return steadyElections * this.#context.options.electionMs * 2 ** Math.max(0, Math.min(doublingsMax, doublings));
   }
 
-  #verdict(): PolicyVerdict | undefined {
+  #decision(): PolicyDecision | undefined {
     const { clock, localId, membership, storage } = this.#context;
     const { extension } = storage.stateMachine;
     if (membership.list().every(({ id }) => profileOf(storage.stateMachine, id)?.reserve === undefined))
@@ -235,7 +235,7 @@ export class Policy {
     invariant(isSafe, "an action of the policy lowers the tolerance", () => ({ action: actionText(action) }));
     this.#actedMs = clock.nowMs();
     const waitMs = Math.ceil(waitElections[action.kind === "move-leader" ? "leader" : "voters"] * options.electionMs);
-    this.#parts.decisions.begin(plan, {
+    this.#parts.requestHandler.begin(plan, {
       id: `${action.kind}-${node.term}-${node.lastIndex + 1}`,
       requestedBy: policyRequester,
       reason: action.reason,

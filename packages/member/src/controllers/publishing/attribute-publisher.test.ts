@@ -52,7 +52,7 @@ test.each([
       clusterId: 1n,
       options: { name: "a", advertiseClientUrls: [], serverVersion: "3.6.0" },
       membership: { clusterVersion, get: () => members[0], list: () => members },
-      directory: { versions: async () => ({ kind: "closed" }) } as unknown as MemberContext["directory"],
+      peerRpc: { versions: async () => ({ kind: "closed" }) } as unknown as MemberContext["peerRpc"],
     });
     const requests = { proposeWithExtension: vi.fn(), proposeV2: vi.fn() };
     const publisher = new AttributePublisher(context, requests, { whenLeaderKnown: () => Promise.resolve() }, () => ({

@@ -2,26 +2,26 @@
  * A member with `quorate start` keeps asking its seed peers, because its stored members may be out of date.
  * It learns where they have moved, or that the cluster has gone on without it.
  */
-import { hexId, isLoopbackUrl, type Job, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, isLoopbackUrl, type Job, type MemberId, noMember, LogThrottle } from "@quorate/base";
 import { isUnlistedLoopback, loopbackAdvice } from "../../peer-rpc/reach.ts";
-import { type At, callersMax } from "../../peer-rpc/reports.ts";
-import { askReport } from "../../peer-rpc/survey.ts";
+import { type ReportFromUrl, callersMax } from "../../peer-rpc/reports.ts";
+import { fetchReport } from "../../peer-rpc/peer-discovery.ts";
 import type { PeersPort } from "../../options.ts";
 import type { MemberContext } from "../../context.ts";
 import type { SelfStop } from "../../stop-reason.ts";
 import { branchOutcomeOf } from "../../identity/split-brain/decide.ts";
 import type { AddressChange } from "../addresses/address-change.ts";
-import { decideOnSeedPeer } from "./verdict.ts";
+import { decideOnSeedPeer } from "./decision.ts";
 
 /** With a leader, a member asks at this interval, and only the seed peers that are no members. */
-const calmMs = 10_000;
+const idleIntervalMs = 10_000;
 
 export class SeedPeerWatch {
   readonly #context: MemberContext;
   readonly #peers: PeersPort;
   readonly #addresses: Pick<AddressChange, "list">;
   readonly #onStop: (reason: SelfStop) => void;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   /** For each member, the last process whose address was checked. */
   readonly #checked: Map<MemberId, string> = new Map();
   /** The URLs of the members that have asked this one since the last round. `--peers` may not have them. */
@@ -43,7 +43,7 @@ export class SeedPeerWatch {
     this.#addresses = addresses;
     this.#onStop = onStop;
     this.#job = context.tasks.job();
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs());
     context.identity.setSeedPeers([]);
     addresses.list(context.options.name, context.options.advertisePeerUrls);
   }
@@ -60,15 +60,15 @@ export class SeedPeerWatch {
   onTick(): void {
     const { clock, options } = this.#context;
     this.#listMoves();
-    if (clock.nowMs() - this.#sinceMs < (this.#isLed ? calmMs : options.electionMs)) return;
-    this.#job.run(() => this.#ask());
+    if (clock.nowMs() - this.#sinceMs < (this.#isLed ? idleIntervalMs : options.electionMs)) return;
+    this.#job.run(() => this.#poll());
   }
 
-  async #ask(): Promise<void> {
-    const { clock, left, machines, membership, options, storage } = this.#context;
+  async #poll(): Promise<void> {
+    const { clock, cloneGuard, rpc, membership, options, storage } = this.#context;
     const stored = [...membership.list(), ...storage.remotes].flatMap(({ peerUrls }) => peerUrls);
     const listed = await this.#peers.seedPeers();
-    left.onSeedPeers(listed);
+    cloneGuard.onSeedPeers(listed);
     this.#answering = new Map(listed.map((url) => [url, this.#answering.get(url) ?? []]));
     this.#publishSeedPeers();
     const seedPeers = [...new Set([...listed, ...this.#callers])];
@@ -81,7 +81,7 @@ export class SeedPeerWatch {
     const urls = this.#isLed
       ? seedPeers.filter((url) => !stored.includes(url))
       : [...new Set([...seedPeers, ...stored])];
-    await Promise.all(urls.map(async (url) => this.#take(await askReport(machines, url, questionFor(url)))));
+    await Promise.all(urls.map(async (url) => this.#take(await fetchReport(rpc, url, questionFor(url)))));
     this.#sinceMs = clock.nowMs();
     this.#warnOfLeftUrls();
     this.#warnOfLoopback(listed);
@@ -92,13 +92,13 @@ export class SeedPeerWatch {
   }
 
   #warnOfLeftUrls(): void {
-    const { left, logger } = this.#context;
-    if (this.#isLed || left.urls.length === 0 || !this.#repeats.passes("left")) return;
+    const { cloneGuard, logger } = this.#context;
+    if (this.#isLed || cloneGuard.urls.length === 0 || !this.#logThrottle.passes("left")) return;
     logger.log(
       "warn",
       "this directory has started at another address, and calls only the members to which --peers leads",
       {
-        "not-called": [...left.urls],
+        "not-called": [...cloneGuard.urls],
         advice: "if this member has moved, add a member of its cluster to --peers",
       },
     );
@@ -108,7 +108,8 @@ export class SeedPeerWatch {
     const { logger, options } = this.#context;
     const urls = options.advertisePeerUrls;
     const isFound = [...this.#answering.values()].some((at) => at.length > 0) && listed.every(isLoopbackUrl);
-    if (isFound || !urls.every((url) => isUnlistedLoopback(url, listed)) || !this.#repeats.passes("loopback")) return;
+    if (isFound || !urls.every((url) => isUnlistedLoopback(url, listed)) || !this.#logThrottle.passes("loopback"))
+      return;
     logger.log("warn", "other machines cannot join this member", { advice: loopbackAdvice(urls.join()) });
   }
 
@@ -125,21 +126,21 @@ export class SeedPeerWatch {
     }
   }
 
-  async #take(seedPeer: At): Promise<void> {
-    const { identity, left, logger, membership } = this.#context;
+  async #take(seedPeer: ReportFromUrl): Promise<void> {
+    const { identity, cloneGuard, logger, membership } = this.#context;
     const own = await identity.handshake();
     if (own === undefined || seedPeer.kind !== "member") return;
     const { handshake, url } = seedPeer;
     if (this.#answering.has(url)) {
       this.#answering.set(url, handshake.peerUrls);
       this.#publishSeedPeers();
-      left.onConfirmingPeer(handshake);
+      cloneGuard.onConfirmingPeer(handshake);
     }
-    if (identity.branches.meet(handshake, seedPeer)) {
+    if (identity.branches.onHandshake(handshake, seedPeer)) {
       // Tell the peer that it must join this branch. `BranchWatch` does not call such a peer, and a firewall may keep
       // the peer from asking here, so it would keep serving.
       if (branchOutcomeOf(handshake, own) === "joins")
-        await askReport(this.#context.machines, url, { against: own, met: [] });
+        await fetchReport(this.#context.rpc, url, { against: own, met: [] });
       return;
     }
     switch (
@@ -151,7 +152,7 @@ export class SeedPeerWatch {
         // Another process of this member may run where the seed peer expects it.
         this.onAsked(seedPeer.members.find(({ id }) => id === own.id)?.peerUrls ?? []);
         if (identity.peer(handshake.id).handshake?.runId !== handshake.runId)
-          await identity.greet([url], {}, handshake.id);
+          await identity.exchangeHandshakes([url], {}, handshake.id);
         return;
       case "ended":
         return this.#onStop({
@@ -165,7 +166,7 @@ export class SeedPeerWatch {
         return this.#onStop({ kind: "conflict", message, isFinal: false });
       }
       case "warn":
-        if (!this.#repeats.passes(url)) return;
+        if (!this.#logThrottle.passes(url)) return;
         logger.log("error", "a seed peer serves another cluster or timeline", {
           url,
           "remote-cluster-id": hexId(handshake.clusterId),

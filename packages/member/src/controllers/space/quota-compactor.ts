@@ -1,12 +1,12 @@
 import { encodeCompactionRequest, KvError } from "@quorate/api";
-import { budgets, type Job, RepeatFilter, TurnBudget } from "@quorate/base";
+import { budgets, type Job, LogThrottle, TurnBudget } from "@quorate/base";
 import { decodeKeyValue, mainOf, revisionBound } from "@quorate/mvcc";
 import { anonymous, RequestKind } from "@quorate/state";
 import { compactsNearQuota, rowsOf } from "@quorate/datadir";
 import type { MemberContext } from "../../context.ts";
 import type { Requests } from "../../requests/requests.ts";
-import type { Cost, SpaceResource } from "./resources.ts";
-import { marginBytes } from "./verdict.ts";
+import type { RevisionSizes, SpaceResource } from "./resources.ts";
+import { marginBytes } from "./decision.ts";
 
 /** The newest revisions stay for watchers for at least this time. */
 const recentMs = 300_000;
@@ -17,7 +17,7 @@ const readPerWritten = 4;
 const share = { spared: 0.25, freedMin: 0.1, freedGoal: 0.5, growth: 0.1 } as const;
 
 /** Sums over the rows up to and including a revision. */
-interface Mark extends Cost {
+interface Mark extends RevisionSizes {
   readonly revision: number;
 }
 
@@ -30,7 +30,7 @@ export class QuotaCompactor {
   readonly #requests: Pick<Requests, "propose">;
   readonly #resource: SpaceResource;
   readonly #margin: number;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   readonly #job: Job;
   /** The last search that found too little. The next one waits for growth, or until its revisions are no longer recent. */
   #rest: { readonly atMs: number; readonly revision: number; readonly inUseBytes: number } | undefined;
@@ -42,7 +42,7 @@ export class QuotaCompactor {
     this.#context = context;
     this.#requests = requests;
     this.#job = context.tasks.job();
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs());
   }
 
   /** Whether this member compacts in time, as far as it knows. */
@@ -148,7 +148,7 @@ export class QuotaCompactor {
     }
     if (best === undefined || best.freedBytes < share.freedMin * margin) {
       this.#rest = { atMs: clock.nowMs(), revision: last, inUseBytes };
-      if (this.#repeats.passes("rest"))
+      if (this.#logThrottle.passes("rest"))
         logger.log("warn", `${shortage}, but live keys and recent revisions fill it, so nothing is compacted`);
       return;
     }

@@ -1,7 +1,7 @@
 import type { MemberContext } from "../../context.ts";
 
 /** What changes have added to a resource, and what a compaction past them frees. */
-export interface Cost {
+export interface RevisionSizes {
   readonly writtenBytes: number;
   readonly freedBytes: number;
 }
@@ -13,7 +13,7 @@ export interface SpaceResource {
   /** 0 or less: no limit. */
   readonly bytesMax: number;
   usedBytes(): number;
-  costOf(key: Uint8Array, revision: number, rowBytes: number): Cost;
+  costOf(key: Uint8Array, revision: number, rowBytes: number): RevisionSizes;
 }
 
 /** Returns the database file, and the key index in memory. */

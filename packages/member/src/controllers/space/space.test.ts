@@ -16,7 +16,7 @@ import {
   mustAbortSnapshots,
   type OtherMember,
   whyNotItsTurn,
-} from "./verdict.ts";
+} from "./decision.ts";
 
 const mebibyte = 2 ** 20;
 
@@ -63,7 +63,7 @@ test.each<[string, OtherMember["report"], boolean, boolean]>([
   ["spare", { isBusy: true, hasRoom: false }, false, false],
   ["voter", "silent", false, false],
   ["spare", "silent", true, true],
-  ["voter", "foreign", true, false],
+  ["voter", "unimplemented", true, false],
 ])("next to a %s that reports %j, a member defragments: %s, and ends the alarm: %s", (role, report, ...expected) => {
   const others = [{ label: "m2", isVoter: role === "voter", report }];
   expect([whyNotItsTurn(others) === undefined, allHaveHeadroom(others)]).toEqual(expected);

@@ -46,7 +46,7 @@ test("a leader asks for the versions of the members only while the cluster versi
     lead: 1n,
     options: { serverVersion: "3.6.14" },
     membership,
-    directory: { versions: async () => ((questions += 1), { kind: "closed" }) },
+    peerRpc: { versions: async () => ((questions += 1), { kind: "closed" }) },
     storage: { stateMachine: { downgrade } },
   });
   const monitor = new ClusterVersionMonitor(context, {});

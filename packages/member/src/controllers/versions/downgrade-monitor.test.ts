@@ -27,7 +27,7 @@ function downgrading(otherVersion: { server: string }) {
     options: { serverVersion: "3.6.14", downgradeCheckMs: 5000 },
     membership,
     storage: { stateMachine: { downgrade } },
-    directory: { versions: async () => answered({ ...otherVersion, cluster: "" }) } as never,
+    peerRpc: { versions: async () => answered({ ...otherVersion, cluster: "" }) } as never,
   });
   const requests = {
     whenProposed: async (_kind: number, body: Uint8Array) => {

@@ -7,7 +7,7 @@ import { hexId, type Job, type MemberId, noMember } from "@quorate/base";
 import type { Floor } from "@quorate/datadir";
 import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
 import type { CoreContext } from "../../core-context.ts";
-import { CopyWait } from "./copy-wait.ts";
+import { FloorCollector } from "./floor-collector.ts";
 import type { Handshakes } from "../handshake/handshakes.ts";
 import { hasPublished, type OwnHandshake } from "../handshake/own-handshake.ts";
 import type { OwnFence } from "./own-fence.ts";
@@ -39,29 +39,29 @@ export class Adoption {
     this.#job = context.tasks.job();
   }
 
-  review(): void {
+  reconcile(): void {
     if (!this.#job.isDue() || this.#context.storage.identity.record.loss?.isFenced !== true) return;
     const own = this.#own.for();
     if (!isEmpty(own)) return;
     const peers = this.#handshakes.all().filter(({ isReachable, conflict }) => isReachable && !conflict?.forkedAt);
     const helpers = peers.filter(
-      ({ handshake }) => handshake?.lead !== noMember && handshake?.about?.isPublished === false,
+      ({ handshake }) => handshake?.lead !== noMember && handshake?.receiver?.isPublished === false,
     );
     const helper = helpers.find(({ id, handshake }) => handshake?.lead === id) ?? helpers[0];
-    if (helper !== undefined) return this.#job.run(() => this.#ask(helper, own));
+    if (helper !== undefined) return this.#job.run(() => this.#poll(helper, own));
     // Without a leader, the reports of the other voters can confirm that this member has never published.
-    const reports = new CopyWait(own.id, 0n);
+    const reports = new FloorCollector(own.id, 0n);
     for (const { handshake } of peers)
-      if (handshake?.about?.runId === own.runId && !handshake.about.isPublished) reports.onReport(handshake);
+      if (handshake?.receiver?.runId === own.runId && !handshake.receiver.isPublished) reports.onReport(handshake);
     const floor = reports.reportedFloor(own);
     if (floor === undefined || reports.awaited(own, new Set()).length > 0) return;
     this.#adopt(floor, "the other voters report that this member has never published");
   }
 
-  async #ask({ id }: PeerState, own: Handshake): Promise<void> {
-    const { machines, requestTimeoutMs: workMs } = this.#context;
+  async #poll({ id }: PeerState, own: Handshake): Promise<void> {
+    const { rpc, requestTimeoutMs: workMs } = this.#context;
     const request = { clusterId: own.clusterId, id: own.id };
-    const result = await machines.ask(this.#handshakes.urlsOf(id), "newDisk", request, { workMs });
+    const result = await rpc.call(this.#handshakes.urlsOf(id), "newDisk", request, { workMs });
     const floor = result.kind === "answer" ? result.value.floor : undefined;
     if (floor === undefined || !this.#handshakes.isRunning) return;
     this.#adopt(floor, `member ${hexId(id)} has a quorum, and confirms that this member has never published`);
@@ -70,7 +70,7 @@ export class Adoption {
   #adopt(floor: Floor, reason: string): void {
     if (floor.term > floorTermMax) return;
     const { disk } = this.#context.storage.identity.record;
-    const known = this.#handshakes.all().map(({ handshake }) => handshake?.about?.disk?.generation ?? 0);
+    const known = this.#handshakes.all().map(({ handshake }) => handshake?.receiver?.disk?.generation ?? 0);
     // Members that are down may know a later generation than the reachable ones, but not one after this index.
     const generation = 1 + Math.max(disk.generation, floor.log.index, ...known);
     this.#fence.lift(floor, reason, { disk: { ...disk, generation }, loss: undefined });

@@ -29,7 +29,7 @@ export const lostDataText = (advise: typeof adviseSelf, options: MemberOptions, 
 /** What this member knows about itself and the others. */
 export interface PeerView {
   readonly own: Handshake;
-  readonly peers: readonly Pick<PeerState, "handshake" | "conflict" | "isReachable" | "isForeign">[];
+  readonly peers: readonly Pick<PeerState, "handshake" | "conflict" | "isReachable" | "runsEtcd">[];
 }
 
 /** Says what to do if the members that do not answer are lost. */
@@ -40,7 +40,7 @@ function lastResortIn(context: CoreContext, { own, peers }: PeerView): string {
   const remedy = remedyFor([handshakeHolder(own, 0), ...others]);
   // The handshakes do not show for which learners a single voter waits.
   if (remedy.kind === "start" && own.fenceKind === "copy") return adviseSelf(context.options, "trust-copy");
-  const recover = peers.some(({ isForeign }) => isForeign) ? undefined : ownRecover(context);
+  const recover = peers.some(({ runsEtcd }) => runsEtcd) ? undefined : ownRecover(context);
   const isStart = context.options.seedPeers !== undefined;
   return lastResortText(remedy, ({ handshake }) => nameWithId(handshake.id, handshake.name), { recover, isStart });
 }
@@ -64,7 +64,7 @@ export const belowFloorText = (context: CoreContext, view: PeerView): string =>
 
 export function movedText({ name }: Handshake, witness: Handshake): string {
   return (
-    `This member has moved to ${witness.about?.peerUrls.join(",")}: ${witness.name} has met a copy of this data directory there. ` +
+    `This member has moved to ${witness.receiver?.peerUrls.join(",")}: ${witness.name} has met a copy of this data directory there. ` +
     "This directory may lack later writes, so it has no vote. Keep this machine off. To move the member back, stop the other " +
     `machine, run \`quoratectl member update ${shellWord(name)} --peer-urls=URL\` with the URL of this one, and start again.`
   );

@@ -15,7 +15,7 @@
 import { noMember } from "@quorate/base";
 import { supersedes } from "@quorate/datadir";
 import { isAlone, isBlank, isEmpty } from "../../peer-rpc/handshake.ts";
-import type { EmptyFields, Only } from "../handshake/fields.ts";
+import type { EmptyFields, HandshakeFields } from "../handshake/fields.ts";
 import {
   areOneCluster,
   isBootstrapBlockedBy,
@@ -29,28 +29,30 @@ import {
  * @param storedUrls the peer URLs that this directory records for its member.
  */
 export function hasMoved(
-  own: Only<"disk" | "peerUrls">,
-  { about }: Only<"about">,
+  own: HandshakeFields<"disk" | "peerUrls">,
+  { receiver }: HandshakeFields<"receiver">,
   storedUrls: readonly string[],
 ): boolean {
-  if (about === undefined || about.peerUrls.length === 0 || !supersedes(about.disk, own.disk)) return false;
-  return !about.peerUrls.some((url) => own.peerUrls.includes(url) || storedUrls.includes(url));
+  if (receiver === undefined || receiver.peerUrls.length === 0 || !supersedes(receiver.disk, own.disk)) return false;
+  return !receiver.peerUrls.some((url) => own.peerUrls.includes(url) || storedUrls.includes(url));
 }
 
 /**
  * Rule `replaced`: this directory lists its member as the only voter, but a peer knows of its removal. Any other member
  * learns of its removal from the voters that it knows.
  */
-export const wasReplaced = (own: Only<"id" | "voters">, { about }: Only<"about">): boolean =>
-  isAlone(own) && about?.standing === "removed";
+export const wasReplaced = (
+  own: HandshakeFields<"id" | "voters">,
+  { receiver }: HandshakeFields<"receiver">,
+): boolean => isAlone(own) && receiver?.membership === "removed";
 
 /** Rule `rejoin`: the peer has a leader, and its cluster knew this member with other data. */
 export function canRejoinAt(
-  own: Only<"id" | "voters" | EmptyFields>,
-  peer: ConflictingPeer<Only<"about" | "lead" | "hasWrites">>,
+  own: HandshakeFields<"id" | "voters" | EmptyFields>,
+  peer: ConflictingPeer<HandshakeFields<"receiver" | "lead" | "hasWrites">>,
 ): boolean {
   const { handshake, conflict } = peer;
-  const isLost = conflict.isOwnDiskLost && handshake.about?.isPublished === true;
+  const isLost = conflict.isOwnDiskLost && handshake.receiver?.isPublished === true;
   const isEmptyFork =
     isEmpty(own) && !conflict.isOtherCluster && conflict.forkedAt !== undefined && !conflict.isForcedOut;
   return handshake.lead !== noMember && (isLost || isEmptyFork || isClaimedBy(own, peer));
@@ -60,9 +62,9 @@ export function canRejoinAt(
  * Fence `lost-disk`: the cluster knew another disk for this member, or this empty member would start a second cluster.
  */
 export function isDiskLost(
-  own: Only<"id" | "voters" | EmptyFields>,
-  peer: ConflictingPeer<Only<"about" | "voters" | EmptyFields>>,
-  branchPeers: readonly Only<"lastTerm">[],
+  own: HandshakeFields<"id" | "voters" | EmptyFields>,
+  peer: ConflictingPeer<HandshakeFields<"receiver" | "voters" | EmptyFields>>,
+  branchPeers: readonly HandshakeFields<"lastTerm">[],
 ): boolean {
   const { conflict } = peer;
   const peerKnowsOtherDisk = conflict.isOwnDiskLost && !conflict.isOtherCluster;

@@ -22,7 +22,7 @@ export class IdentityRenewal {
     this.#renewedMs = context.clock.nowMs();
   }
 
-  review(): void {
+  reconcile(): void {
     const { clock, link, localId, membership, node, storage } = this.#context;
     const missing = membership
       .list()

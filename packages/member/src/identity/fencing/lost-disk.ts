@@ -13,7 +13,7 @@
  * The price is that m2 stays fenced even if the old data is gone for good. `adoption.ts` has the exception for a member
  * that has never published.
  */
-import { holdsClientWrite, type Loss, publishedDisk } from "@quorate/datadir";
+import { holdsClientWrite, type DiskLossRecord, publishedDisk } from "@quorate/datadir";
 import type { CoreContext } from "../../core-context.ts";
 import type { Handshakes } from "../handshake/handshakes.ts";
 import type { SelfStop } from "../../stop-reason.ts";
@@ -90,7 +90,7 @@ export class LostDisk {
     if (isReplaced && !this.isFenced) this.fence([]);
   }
 
-  #store(peerUrls: readonly string[], changes: Partial<Loss>): void {
+  #store(peerUrls: readonly string[], changes: Partial<DiskLossRecord>): void {
     const { identity } = this.#context.storage;
     const before = identity.record.loss ?? { contacts: [], isFenced: false, isDiscarded: false };
     const isKnown = peerUrls.length === 0 || this.isWitness(peerUrls);

@@ -30,7 +30,7 @@ const handshake = (id: MemberId, more: Partial<Handshake> = {}): Handshake =>
     laterVoters: [],
     ...more,
   }) as Handshake;
-const knowing = (acknowledged: number): Handshake => handshake(m2, { about: { acknowledged } as never });
+const knowing = (acknowledged: number): Handshake => handshake(m2, { receiver: { acknowledged } as never });
 
 /** The member m1, whose log ends at entry 10 of term 2. It has started at 1 s. */
 async function started(record: Partial<DiskRecord> = {}, options: object = {}, voters = [m1, m2, m3]) {
@@ -60,7 +60,7 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
     schedule: () => void (seen.turns += 1),
     fail: (error) => void seen.failures.push(error),
   });
-  const peers = [m2, m3].map((id) => ({ id, isForeign: false, sinceMs: 1 }));
+  const peers = [m2, m3].map((id) => ({ id, runsEtcd: false, sinceMs: 1 }));
   const handshakes = {
     isRunning: true,
     urls: new Map(peers.map(({ id }) => [id, []])),
@@ -75,14 +75,14 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
   const parts = { link, handshakes, own: { for: () => handshake(m1, { voters }) }, random: new SeededRandom(1) };
   const fence = new OwnFence(context, parts as never, () => (seen.lifts += 1));
   /** Returns the fields of the new lines in the log. */
-  const review = async (afterMs = 0) => {
+  const reconcile = async (afterMs = 0) => {
     lines.length = 0;
     await clock.advance(afterMs);
-    fence.review();
+    fence.reconcile();
     await clock.settle();
     return lines.map(([, fields]) => fields);
   };
-  return { fence, clock, context, node, identity, handshakes, members, peers, seen, lines, review };
+  return { fence, clock, context, node, identity, handshakes, members, peers, seen, lines, reconcile };
 }
 
 describe("the vote floor", () => {
@@ -180,26 +180,26 @@ describe("the vote floor", () => {
   });
 
   test("a member that lacks reported entries warns after 15 s without a leader, and again 15 s later", async () => {
-    const { context, review } = await started({ floor: floor(4, 3, 20) });
+    const { context, reconcile } = await started({ floor: floor(4, 3, 20) });
     const warning = [expect.objectContaining({ "last-index": 10, advice: expect.stringContaining("--trust-copy") })];
-    expect([await review(), await review(14_999), await review(1), await review(), await review(14_999)]).toEqual([
-      [],
-      [],
-      warning,
-      [],
-      [],
-    ]);
+    expect([
+      await reconcile(),
+      await reconcile(14_999),
+      await reconcile(1),
+      await reconcile(),
+      await reconcile(14_999),
+    ]).toEqual([[], [], warning, [], []]);
     Object.assign(context, { lead: m2 });
-    expect(await review(1)).toEqual([]);
+    expect(await reconcile(1)).toEqual([]);
     Object.assign(context, { lead: noMember });
-    expect([await review(), await review(15_000)]).toEqual([[], warning]);
+    expect([await reconcile(), await reconcile(15_000)]).toEqual([[], warning]);
   });
 
   test.each([{ floor: floor(4, 2, 10) }, { floor: floor(4, 3, 20), loss: { isFenced: true } }])(
     "a member with all entries, or without its data, does not warn of its floor (%#)",
     async (record) => {
-      const { review } = await started(record as never);
-      expect([await review(), await review(15_000)]).toEqual([[], []]);
+      const { reconcile } = await started(record as never);
+      expect([await reconcile(), await reconcile(15_000)]).toEqual([[], []]);
     },
   );
 });
@@ -247,27 +247,27 @@ describe("the fence", () => {
   );
 
   test("a copy names the awaited members after one election timeout and every 10 s, until all have reported", async () => {
-    const { fence, identity, review } = await started(copy);
+    const { fence, identity, reconcile } = await started(copy);
     const awaited = async (afterMs: number) =>
-      (await review(afterMs)).map((fields) => String(fields?.["awaited"]).match(/m\d/g)?.join());
+      (await reconcile(afterMs)).map((fields) => String(fields?.["awaited"]).match(/m\d/g)?.join());
     expect([await awaited(999), await awaited(1)]).toEqual([[], ["m2,m3"]]);
     fence.onReport(handshake(m2), true, false);
     expect([await awaited(9999), await awaited(1)]).toEqual([[], ["m3"]]);
     fence.onReport(handshake(m3, { term: 5 }), false, false);
-    await review();
+    await reconcile();
     expect([fence.isUp, identity.record.floor, fence.count]).toEqual([false, floor(5, 3, 20), 1]);
-    await review();
+    await reconcile();
     fence.onReport(knowing(21), true, false);
-    await review();
+    await reconcile();
     expect(fence.count).toBe(2);
   });
 
   test("the copy of an only voter listens for two election timeouts, and then supersedes its original", async () => {
-    const { fence, identity, members, review } = await started(copy, {}, [m1]);
+    const { fence, identity, members, reconcile } = await started(copy, {}, [m1]);
     members.length = 1;
-    await review(1999);
+    await reconcile(1999);
     expect(fence.isUp).toBe(true);
-    await review(1);
+    await reconcile(1);
     expect([fence.isUp, identity.record.disk]).toEqual([false, { ...disks.disk, copyGeneration: 11 }]);
   });
 
@@ -275,12 +275,12 @@ describe("the fence", () => {
     ["one of three has shown that its data is gone", [m3], false],
     ["two of three have shown that their data is gone", [m2, m3], true],
   ])("a copy waits for lost members only if the rest is no quorum: %s", async (_what, lost, staysUp) => {
-    const { fence, peers, review } = await started(copy);
+    const { fence, peers, reconcile } = await started(copy);
     for (const peer of peers) {
       if (lost.includes(peer.id)) Object.assign(peer, { hasStartedEmpty: true });
       else fence.onReport(handshake(peer.id), true, false);
     }
-    await review();
+    await reconcile();
     expect(fence.isUp).toBe(staysUp);
   });
 
@@ -291,9 +291,9 @@ describe("the fence", () => {
   ])(
     "a member is fenced if another directory has superseded it: the others know %s",
     async (_what, known, options, isUp) => {
-      const { fence, identity, review } = await started({}, options);
+      const { fence, identity, reconcile } = await started({}, options);
       fence.onKnownDisk({ ...disks.disk, ...known });
-      await review();
+      await reconcile();
       expect([fence.isUp, identity.record.copy !== undefined]).toEqual([isUp, isUp]);
     },
   );
@@ -325,13 +325,13 @@ describe("the fence", () => {
     ["connected members of etcd, with --restored", true, 1, { restored: true }, true],
   ])(
     "a copy waits three election timeouts for %s, and longer only if they could report",
-    async (_what, isForeign, sinceMs, options, staysUp) => {
+    async (_what, runsEtcd, sinceMs, options, staysUp) => {
       for (const voters of [[m1, m2, m3], [m1]]) {
-        const { fence, peers, review } = await started(copy, options, voters);
-        for (const peer of peers) Object.assign(peer, { isForeign, sinceMs });
-        await review(2999);
+        const { fence, peers, reconcile } = await started(copy, options, voters);
+        for (const peer of peers) Object.assign(peer, { runsEtcd, sinceMs });
+        await reconcile(2999);
         expect(fence.isUp).toBe(true);
-        await review(1);
+        await reconcile(1);
         expect(fence.isUp).toBe(staysUp);
       }
     },
@@ -344,10 +344,10 @@ describe("the fence", () => {
     ["a learner waits only for the voter", [m3], [m3], false],
     ["a member that knows no voter waits", [], [], true],
   ])("a copy of %s", async (_what, voters, reporters, staysUp) => {
-    const { fence, members, review } = await started(copy, {}, voters);
+    const { fence, members, reconcile } = await started(copy, {}, voters);
     if (!voters.includes(m3)) Object.assign(members[2] ?? {}, { clientUrls: [] });
     for (const id of reporters) fence.onReport(handshake(id, { voters }), true, false);
-    await review(2000);
+    await reconcile(2000);
     expect(fence.isUp).toBe(staysUp);
   });
 });

@@ -7,14 +7,14 @@
  *
  * So m2 fences itself. It does the same if its files were copied, if a later copy of them has run, or with
  * `--restored`. It waits until it knows a *floor*: a term and a log position that cover all that it may have forgotten
- * (`copy-wait.ts`). It stores the floor before the fence ends, because it may restart before it has the write again.
+ * (`floor-collector.ts`). It stores the floor before the fence ends, because it may restart before it has the write again.
  * From then on, it gives no vote below the floor (`vote-floor.ts`).
  *
  * The price is availability: m1 and m2 both run, but have no quorum until m3 returns. `--trust-copy` skips the wait,
  * and accepts the loss of writes.
  */
 import { copyFence, type Fence, lostFence } from "@quorate/api";
-import { hexId, invariant, type MemberId, noMember, type Random, RepeatFilter, type Term } from "@quorate/base";
+import { hexId, invariant, type MemberId, noMember, type Random, LogThrottle, type Term } from "@quorate/base";
 import type { Message } from "@quorate/raft";
 import {
   type DiskRecord,
@@ -29,7 +29,7 @@ import type { CoreContext } from "../../core-context.ts";
 import type { PeerLink } from "../../options.ts";
 import { belowFloorText, copyWaitText, labelsOf } from "./advice.ts";
 import { type Handshake, isAlone } from "../../peer-rpc/handshake.ts";
-import { CopyWait } from "./copy-wait.ts";
+import { FloorCollector } from "./floor-collector.ts";
 import { endsBefore } from "../handshake/divergence.ts";
 import { isFromLeader } from "../handshake/gate.ts";
 import type { Handshakes } from "../handshake/handshakes.ts";
@@ -39,7 +39,7 @@ import { floorTermMax, higherFloor, noFloor, VoteFloor } from "./vote-floor.ts";
 /** The end of a reported log counts for this number of election timeouts. */
 const reportElections = 5;
 /** A copy gives reachable members of etcd this number of election timeouts to elect a leader without it. */
-const foreignElections = 3;
+const etcdWaitElections = 3;
 /** A copy first warns after one election timeout, and then at this interval. */
 const warnMs = 10_000;
 
@@ -57,7 +57,7 @@ const listenElections = 2;
  */
 type FenceState =
   | { readonly kind: "open" }
-  | { readonly kind: "waiting"; readonly why: string; readonly wait: CopyWait }
+  | { readonly kind: "waiting"; readonly why: string; readonly wait: FloorCollector }
   | { readonly kind: "lifting" }
   | { readonly kind: "lost" };
 
@@ -77,7 +77,7 @@ export class OwnFence {
   #hadLeader = false;
   #requestedMs = Number.NEGATIVE_INFINITY;
   readonly #warnFromMs: number;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   #floorWarnAtMs: number = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -95,7 +95,7 @@ export class OwnFence {
     this.#floor = new VoteFloor(floor);
     this.#startedMs = context.clock.nowMs();
     this.#warnFromMs = this.#startedMs + context.options.electionMs;
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs(), warnMs);
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs(), warnMs);
     if (loss?.isFenced === true) this.onLost();
     else if (copy !== undefined) this.#beginWait(copy);
   }
@@ -151,7 +151,7 @@ export class OwnFence {
 
   #beginWait(why: string): void {
     const { localId, logger } = this.#context;
-    this.#enter({ kind: "waiting", why, wait: new CopyWait(localId, this.#random.u64()) });
+    this.#enter({ kind: "waiting", why, wait: new FloorCollector(localId, this.#random.u64()) });
     logger.log("warn", "this member is fenced until it is safe, because its data directory may be an older copy", {
       reason: why,
     });
@@ -179,7 +179,7 @@ export class OwnFence {
   onReport(handshake: Handshake, isFirst: boolean, isFirstRun: boolean): void {
     if (handshake.term > floorTermMax) return;
     const { clock, node, options } = this.#context;
-    const acknowledged = handshake.about?.acknowledged ?? 0;
+    const acknowledged = handshake.receiver?.acknowledged ?? 0;
     const hasForgotten = acknowledged > Math.max(node.lastIndex, this.#record.floor?.log.index ?? 0);
     if (isFirst && !this.isUp && hasForgotten && options.trustCopy !== true) {
       const why = `member ${hexId(handshake.id)} knows that it acknowledged entry ${acknowledged}, but its log ends at ${node.lastIndex}`;
@@ -208,7 +208,7 @@ export class OwnFence {
   }
 
   /** Ends the wait of a copy if enough members have reported. */
-  review(): void {
+  reconcile(): void {
     const { clock, logger, options } = this.#context;
     if (this.#state.kind !== "waiting") return this.#warnOfFloor();
     const copy = this.#state.wait;
@@ -223,7 +223,7 @@ export class OwnFence {
       if (!isListening) this.#succeed(floor, "the other voters have reported their logs");
       return;
     }
-    if (clock.nowMs() < this.#warnFromMs || !this.#repeats.passes("fenced")) return;
+    if (clock.nowMs() < this.#warnFromMs || !this.#logThrottle.passes("fenced")) return;
     logger.log("warn", "this member is fenced, and waits for other members", {
       reason: this.current?.reason,
       awaited: labelsOf(this.#context, awaited),
@@ -260,7 +260,7 @@ export class OwnFence {
    * Returns the learners and later members whose reports the copy of an only voter still needs. They may have become
    * voters after the copy was made.
    */
-  #awaitedByOnlyVoter(own: Handshake, copy: CopyWait): MemberId[] {
+  #awaitedByOnlyVoter(own: Handshake, copy: FloorCollector): MemberId[] {
     const { localId, membership, storage } = this.#context;
     if (!isAlone(own)) return [];
     const unneeded = new Set([localId, ...this.#excused(), ...this.#lost()]);
@@ -285,9 +285,9 @@ export class OwnFence {
    */
   #excused(): Set<MemberId> {
     const { clock, options } = this.#context;
-    const hasWaited = clock.nowMs() - this.#startedMs >= foreignElections * options.electionMs;
-    const foreign = this.#handshakes.all().filter(({ id, isForeign }) => isForeign && this.#link.activeSince(id) > 0);
-    return new Set(hasWaited && options.restored !== true ? foreign.map(({ id }) => id) : []);
+    const hasWaited = clock.nowMs() - this.#startedMs >= etcdWaitElections * options.electionMs;
+    const etcdMembers = this.#handshakes.all().filter(({ id, runsEtcd }) => runsEtcd && this.#link.activeSince(id) > 0);
+    return new Set(hasWaited && options.restored !== true ? etcdMembers.map(({ id }) => id) : []);
   }
 
   /** Ends the fence of a copy, which replaces its original. */
@@ -295,7 +295,7 @@ export class OwnFence {
     const { localId, node, storage } = this.#context;
     const known = [
       publishedDisk(storage.stateMachine, localId),
-      ...this.#handshakes.all().map(({ handshake }) => handshake?.about?.disk),
+      ...this.#handshakes.all().map(({ handshake }) => handshake?.receiver?.disk),
     ];
     this.lift(floor, reason, {
       disk: successorOf(this.#record.disk, Math.max(node.lastIndex, floor.log.index), known),

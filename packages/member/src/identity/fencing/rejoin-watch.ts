@@ -50,20 +50,20 @@ export class RejoinWatch {
   }
 
   onTick(): void {
-    if (this.#isWatching) this.#job.run(() => this.#ask());
+    if (this.#isWatching) this.#job.run(() => this.#poll());
   }
 
   /** @returns the pause before the next round. */
-  async #ask(): Promise<number> {
-    const { clusterId, localId, machines, options } = this.#context;
+  async #poll(): Promise<number> {
+    const { clusterId, localId, rpc, options } = this.#context;
     const others = [...options.initialCluster].filter(([name]) => name !== options.name);
     const joiner = { name: options.name, peerUrls: options.advertisePeerUrls };
-    const answers = await Promise.all(others.map(([, urls]) => machines.ask(urls, "find", joiner)));
+    const answers = await Promise.all(others.map(([, urls]) => rpc.call(urls, "find", joiner)));
     const findings = answers.map((answer) => (answer.kind === "answer" ? answer.value : undefined));
     const states = findings.flatMap((finding) => finding?.state ?? []);
     this.#isAbsent =
       states.length === 0
-        ? this.#handshakes.all().some(({ isForeign }) => isForeign)
+        ? this.#handshakes.all().some(({ runsEtcd }) => runsEtcd)
         : states.every((state) => state === "absent");
     const at = findings.findIndex((finding) => {
       if (finding === undefined || !finding.hasLeader || finding.state === "absent") return false;

@@ -23,12 +23,12 @@ export interface Conflict {
 
 /** Tells whether `witness` knows that `member` had another disk. */
 function hasLostDisk(member: Handshake, witness: Handshake, relation: LogRelation): boolean {
-  const { about } = witness;
-  if (about === undefined) return false;
-  if (about.disk === undefined) return about.isPublished && isBlank(member);
+  const { receiver } = witness;
+  if (receiver === undefined) return false;
+  if (receiver.disk === undefined) return receiver.isPublished && isBlank(member);
   // The cluster has confirmed this disk. The witness lags behind, and remembers another process that used the same ID.
   if (member.isConfirmed && relation.kind === "related") return false;
-  return about.disk.name !== member.disk.name && about.disk.generation >= member.disk.generation;
+  return receiver.disk.name !== member.disk.name && receiver.disk.generation >= member.disk.generation;
 }
 
 /**
@@ -36,9 +36,9 @@ function hasLostDisk(member: Handshake, witness: Handshake, relation: LogRelatio
  * upgrade, when neither disks nor lineages are known yet.
  */
 function isStranger(member: Handshake, witness: Handshake): boolean {
-  const { about } = witness;
-  const isUnseen = about?.isAwaitedInitialMember === true && about.disk === undefined;
-  return isUnseen && member.isPublished && witness.isPublished && member.about?.disk === undefined;
+  const { receiver } = witness;
+  const isUnseen = receiver?.isAwaitedInitialMember === true && receiver.disk === undefined;
+  return isUnseen && member.isPublished && witness.isPublished && member.receiver?.disk === undefined;
 }
 
 /** @returns undefined if the members belong to one timeline, and have the disks that the other one knows. */
@@ -46,8 +46,8 @@ export function conflictOf(own: Handshake, other: Handshake): Conflict | undefin
   const isOtherCluster = own.clusterId !== other.clusterId;
   const relation: LogRelation = isOtherCluster ? { kind: "forked", index: 1 } : relationOf(own, other);
   const areStrangers = relation.kind === "unknown" && (isStranger(own, other) || isStranger(other, own));
-  const isRemoved = !isOtherCluster && other.about?.standing === "removed";
-  const forcedAt = isRemoved ? (other.about?.forcedAt ?? 0) : 0;
+  const isRemoved = !isOtherCluster && other.receiver?.membership === "removed";
+  const forcedAt = isRemoved ? (other.receiver?.forcedAt ?? 0) : 0;
   const forks = [
     relation.kind === "forked" ? relation.index : 0,
     areStrangers ? 1 : 0,

@@ -12,42 +12,42 @@
  *
  * The price is that a wiped machine with a new name and a new ID counts as a separate cluster, and keeps serving.
  */
-import { type Handshake, isBlank, isEmpty, type Knowledge } from "../../peer-rpc/handshake.ts";
+import { type Handshake, isBlank, isEmpty, type ViewOfReceiver } from "../../peer-rpc/handshake.ts";
 import type { Conflict } from "./conflict.ts";
-import type { EmptyFields, Only } from "./fields.ts";
+import type { EmptyFields, HandshakeFields } from "./fields.ts";
 
 /** A conflicting peer. `Part` has the fields of its handshake that a rule reads. */
 export interface ConflictingPeer<Part = Handshake> {
   readonly handshake: Part;
   readonly conflict: Conflict;
   /** What this member knows about the peer. */
-  readonly known: Pick<Knowledge, "standing" | "claim">;
+  readonly known: Pick<ViewOfReceiver, "membership" | "claim">;
   /** Whether the peer has fenced or stopped this directory before. */
   readonly hasWon: boolean;
 }
 
 /** Tells whether two timelines are versions of one cluster. Otherwise they have only used the same address. */
 export const areOneCluster = (
-  own: Only<"voters">,
-  { handshake, conflict }: ConflictingPeer<Only<"about" | "voters">>,
+  own: HandshakeFields<"voters">,
+  { handshake, conflict }: ConflictingPeer<HandshakeFields<"receiver" | "voters">>,
 ): boolean =>
   !conflict.isOtherCluster ||
-  handshake.about?.standing === "member" ||
+  handshake.receiver?.membership === "member" ||
   handshake.voters.some((id) => own.voters.includes(id));
 
 /** Tells whether a conflicting peer claims this member, although this member's timeline has never contained the peer. */
 export function isClaimedBy(
-  own: Only<"id" | "voters" | EmptyFields>,
-  { handshake, conflict, known, hasWon }: ConflictingPeer<Only<"about" | "hasWrites">>,
+  own: HandshakeFields<"id" | "voters" | EmptyFields>,
+  { handshake, conflict, known, hasWon }: ConflictingPeer<HandshakeFields<"receiver" | "hasWrites">>,
 ): boolean {
-  const isPeerUnknown = known.standing === "unknown";
+  const isPeerUnknown = known.membership === "unknown";
   // A conflict that is only about the peer's disk says nothing against this member.
   const isOwnDataInDoubt = conflict.isOwnDiskLost || conflict.forkedAt !== undefined;
   if (!isPeerUnknown || !isOwnDataInDoubt) return false;
 
-  const listsStartedMember = handshake.about?.claim === "started";
+  const listsStartedMember = handshake.receiver?.claim === "started";
   // The wiped m2 has its old ID again, and m1 lists that ID.
-  const claimsById = listsStartedMember && handshake.about.standing === "member";
+  const claimsById = listsStartedMember && handshake.receiver.membership === "member";
   // m2 has bootstrapped under a new ID, and m1 lists its name and URL. A joining m2 is exempt: a quorum admitted it.
   const claimsByName = listsStartedMember && own.voters.includes(own.id);
   // m1 has stopped m2 before, but may have been rolled back since and forgotten m2. A blank m2 is joining, and exempt.
@@ -57,6 +57,6 @@ export function isClaimedBy(
 
 /** Tells whether an empty initial member would bootstrap a second cluster next to the data of a member in its list. */
 export const isBootstrapBlockedBy = (
-  own: Only<EmptyFields>,
-  { handshake, conflict, known }: ConflictingPeer<Only<EmptyFields>>,
+  own: HandshakeFields<EmptyFields>,
+  { handshake, conflict, known }: ConflictingPeer<HandshakeFields<EmptyFields>>,
 ): boolean => isEmpty(own) && known.claim === "awaited" && !isEmpty(handshake) && conflict.forkedAt !== undefined;

@@ -10,39 +10,41 @@ import {
   relationOf,
 } from "@quorate/datadir";
 import { isBlank } from "../../peer-rpc/handshake.ts";
-import type { Only } from "./fields.ts";
+import type { HandshakeFields } from "./fields.ts";
 
 type Log = LogSummary &
-  Only<"clusterId" | "lastTerm" | "bootstrapIndex" | "writtenAt" | "members" | "recovery" | "seedPeers">;
+  HandshakeFields<"clusterId" | "lastTerm" | "bootstrapIndex" | "writtenAt" | "members" | "recovery" | "seedPeers">;
 
 /** Tells whether a log that ends at `a` is less up to date than one that ends at `b` (§5.4.1). */
 export const endsBefore = (a: EntryPosition, b: EntryPosition): boolean =>
   a.term < b.term || (a.term === b.term && a.index < b.index);
 
 /** Tells whether the member runs with `quorate start`, and not with etcd's flags. */
-export const runsStart = ({ branch }: Only<"seedPeers">): boolean => branch.seedPeers !== undefined;
+export const runsStart = ({ branch }: HandshakeFields<"seedPeers">): boolean => branch.seedPeers !== undefined;
 
-export const listsMember = ({ branch }: Only<"members">, { id }: Only<"id">): boolean =>
+export const listsMember = ({ branch }: HandshakeFields<"members">, { id }: HandshakeFields<"id">): boolean =>
   branch.members.some((member) => member.id === id);
 
 /** Tells whether the log has a recovery or a forced start from `at` on. */
-export const isRecovered = ({ bootstrapIndex }: Only<"bootstrapIndex">, at: LogIndex): boolean =>
+export const isRecovered = ({ bootstrapIndex }: HandshakeFields<"bootstrapIndex">, at: LogIndex): boolean =>
   bootstrapIndex > 1 && bootstrapIndex >= at;
 
 /** Returns the fork point: the first entry that one log has and the other one may lack. */
-export const forkPointOf = (a: Only<"clusterId" | "spans">, b: Only<"clusterId" | "spans">): LogIndex =>
-  a.clusterId === b.clusterId ? forkPointIndex(a, b) : 1;
+export const forkPointOf = (
+  a: HandshakeFields<"clusterId" | "spans">,
+  b: HandshakeFields<"clusterId" | "spans">,
+): LogIndex => (a.clusterId === b.clusterId ? forkPointIndex(a, b) : 1);
 
 /** Tells whether `one` has a client write at or after its fork point with `other`. */
 export const hasDivergentWrites = (
-  one: Only<"clusterId" | "spans" | "writtenAt">,
-  other: Only<"clusterId" | "spans">,
+  one: HandshakeFields<"clusterId" | "spans" | "writtenAt">,
+  other: HandshakeFields<"clusterId" | "spans">,
 ): boolean => one.branch.writtenAt >= forkPointOf(one, other);
 
 /** Tells whether the operator who has dropped `log` has seen all writes of the member. */
 export const covers = (
   log: DroppedLog,
-  member: Only<"clusterId" | "id" | "bootstrapIndex" | "spans" | "writtenAt">,
+  member: HandshakeFields<"clusterId" | "id" | "bootstrapIndex" | "spans" | "writtenAt">,
 ): boolean =>
   log.clusterId === member.clusterId &&
   member.bootstrapIndex <= log.bootstrapIndex &&
@@ -78,7 +80,7 @@ export const haveDiverged = (a: Log, b: Log): boolean =>
   a.clusterId !== b.clusterId || relationOf(a, b).kind === "forked" || partedByRecovery(a, b) !== undefined;
 
 /** Tells whether both clusters have a member with the same name at the same URL. */
-export function shareMachine(a: Only<"members">, b: Only<"members">): boolean {
+export function shareMachine(a: HandshakeFields<"members">, b: HandshakeFields<"members">): boolean {
   const names = new Map(a.branch.members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => [url, name])));
   return b.branch.members.some(({ name, peerUrls }) => name !== "" && peerUrls.some((url) => names.get(url) === name));
 }

@@ -6,7 +6,7 @@ import { memberOfRunId } from "../../peer-rpc/handshake.ts";
 import type { Handshakes } from "./handshakes.ts";
 
 /** What happens to a message. A held one is offered again later, or dropped. */
-export type Passage = "pass" | "hold" | "drop";
+export type GateDecision = "pass" | "hold" | "drop";
 
 /** A message that waits for a handshake. */
 export interface HeldMessage {
@@ -50,7 +50,7 @@ export class Gate {
   }
 
   /** @param runId of the connection. Undefined for etcd, which cannot be checked. */
-  check(message: Message, runId: string | undefined): Passage {
+  check(message: Message, runId: string | undefined): GateDecision {
     const peer = runId === undefined ? this.#handshakes.find(message.from) : this.#handshakes.withRunId(runId);
     // Without a run ID, the message is not from the process of the handshake.
     if (peer !== undefined && (runId !== undefined || peer.handshake === undefined)) peer.wasHeard = true;
@@ -66,7 +66,7 @@ export class Gate {
     return message.term > peer.followedTerm ? this.#checkTerm(message, peer) : "pass";
   }
 
-  #checkTerm(message: Message, peer: PeerState): Passage {
+  #checkTerm(message: Message, peer: PeerState): GateDecision {
     const { term } = message;
     const { node } = this.#context;
     const handshakeTerm = peer.handshake?.term ?? 0;

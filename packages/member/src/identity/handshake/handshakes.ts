@@ -17,7 +17,7 @@ import { hexId, type MemberId, noMember, backoffMs } from "@quorate/base";
 import { upgradeAdvice } from "@quorate/base/release";
 import { supersedes } from "@quorate/datadir";
 import type { Handshake } from "../../peer-rpc/handshake.ts";
-import type { Heard, How } from "../../peer-rpc/machines.ts";
+import type { PeerRpcResult, RpcOptions } from "../../peer-rpc/client.ts";
 import type { PeerLink } from "../../options.ts";
 import type { CoreContext } from "../../core-context.ts";
 import { conflictOf } from "./conflict.ts";
@@ -25,9 +25,9 @@ import { knownDisk, type OwnHandshake, peersWith } from "./own-handshake.ts";
 import { PeerState } from "./peer-state.ts";
 
 /** The result of a call at the peer URLs of a member. */
-export type Greeting =
+export type HandshakeResult =
   | { readonly kind: "handshake"; readonly handshake: Handshake }
-  | Exclude<Heard<never>, { kind: "answer" }>;
+  | Exclude<PeerRpcResult<never>, { kind: "answer" }>;
 
 /** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
 const repeatHeartbeats = 2;
@@ -123,7 +123,7 @@ export class Handshakes {
     if (sinceMs === 0 || peer.answeredMs < sinceMs || peer.isFenced) return true;
     // A quiet peer may be holding this member's messages, because it lacks the handshake and cannot call to get it.
     const isQuiet = nowMs - peer.heardMs >= quietHeartbeats * options.heartbeatMs;
-    return !peer.isForeign && isQuiet && (lead === noMember || lead === localId);
+    return !peer.runsEtcd && isQuiet && (lead === noMember || lead === localId);
   }
 
   /** Requests a new handshake of a member, in the background. */
@@ -137,9 +137,9 @@ export class Handshakes {
     if (++peer.wants > asksPerTickMax) return;
     peer.asking = "yes";
     peer.askedMs = this.#context.clock.nowMs();
-    this.ask(id)
-      .then((greeting) => {
-        const isRepeated = peer.asking === "again" && greeting.kind === "handshake";
+    this.call(id)
+      .then((result) => {
+        const isRepeated = peer.asking === "again" && result.kind === "handshake";
         peer.asking = "no";
         if (isRepeated) this.want(id);
       })
@@ -147,38 +147,38 @@ export class Handshakes {
   }
 
   /** Exchanges handshakes with member `id`. If another member now runs at its URLs, returns that member's handshake. */
-  async ask(id: MemberId, how?: How): Promise<Greeting> {
+  async call(id: MemberId, rpcOptions?: RpcOptions): Promise<HandshakeResult> {
     const peer = this.#get(id);
     const askedMs = this.#context.clock.nowMs();
-    const greeting = await this.greet(this.urlsOf(id), how, id);
-    const isItself = greeting.kind === "handshake" && greeting.handshake.id === id;
+    const result = await this.exchangeHandshakes(this.urlsOf(id), rpcOptions, id);
+    const isItself = result.kind === "handshake" && result.handshake.id === id;
     // A newer process may have called in the meantime.
     if (!isItself && askedMs >= (peer.startsMs.at(-1) ?? 0)) {
       peer.isReachable = false;
-      if (greeting.kind === "foreign") this.#onForeign(peer);
-      if ("outdatedId" in greeting && greeting.outdatedId === id) this.#onOutdated(peer, greeting.why);
-      else if (greeting.kind !== "unknown" || !greeting.isOpen) peer.outdated = undefined;
+      if (result.kind === "unimplemented") this.#onEtcd(peer);
+      if ("outdatedId" in result && result.outdatedId === id) this.#onOutdated(peer, result.why);
+      else if (result.kind !== "unknown" || !result.isOpen) peer.outdated = undefined;
     }
     peer.wasTried = true;
-    peer.closedSinceMs = greeting.kind === "closed" ? (peer.closedSinceMs ?? askedMs) : undefined;
+    peer.closedSinceMs = result.kind === "closed" ? (peer.closedSinceMs ?? askedMs) : undefined;
     // The process there has ignored this handshake, because it was meant for another ID.
-    if (greeting.kind === "handshake" && !isItself && !this.urls.has(greeting.handshake.id) && this.urls.has(id))
-      this.want(greeting.handshake.id);
+    if (result.kind === "handshake" && !isItself && !this.urls.has(result.handshake.id) && this.urls.has(id))
+      this.want(result.handshake.id);
     if (this.isRunning) this.#listener.onProgress();
-    return greeting;
+    return result;
   }
 
   urlsOf(id: MemberId): readonly string[] {
     return this.urls.get(id) ?? this.find(id)?.handshake?.peerUrls ?? [];
   }
 
-  #onForeign(peer: PeerState): void {
+  #onEtcd(peer: PeerState): void {
     // A member that has moved calls from elsewhere, and another program may have its old URL.
     const { clock, options } = this.#context;
     if (peer.handshake !== undefined && clock.nowMs() - peer.heardMs < quietHeartbeats * options.heartbeatMs) return;
     this.#byRunId.delete(peer.runId);
     peer.endProcess();
-    peer.isForeign = true;
+    peer.runsEtcd = true;
     peer.hasStartedEmpty = false;
     peer.answeredMs = clock.nowMs();
   }
@@ -187,7 +187,7 @@ export class Handshakes {
     if (peer.outdated === reason) return;
     this.#byRunId.delete(peer.runId);
     peer.endProcess();
-    peer.isForeign = false;
+    peer.runsEtcd = false;
     peer.outdated = reason;
     this.#context.logger.log("error", "refused a member whose release is too old", {
       member: hexId(peer.id),
@@ -198,11 +198,11 @@ export class Handshakes {
   }
 
   /** Exchanges handshakes with the process at `urls`. @param id the member that is expected there. */
-  async greet(urls: readonly string[], how?: How, id?: MemberId): Promise<Greeting> {
-    const { clock, machines } = this.#context;
+  async exchangeHandshakes(urls: readonly string[], rpcOptions?: RpcOptions, id?: MemberId): Promise<HandshakeResult> {
+    const { clock, rpc } = this.#context;
     const askedMs = clock.nowMs();
     const own = this.#own.for(id === undefined ? undefined : this.#get(id));
-    const result = await machines.ask(urls, "handshake", own, how);
+    const result = await rpc.call(urls, "handshake", own, rpcOptions);
     if (result.kind !== "answer") return result;
     const { handshake } = result.value;
     this.#take(handshake, askedMs);
@@ -228,8 +228,9 @@ export class Handshakes {
 
   #take(handshake: Handshake, askedMs: number | undefined): void {
     const { clock, localId, node } = this.#context;
-    if (!this.isRunning || handshake.about === undefined) return;
-    if (handshake.id === localId || handshake.about.id !== localId) return this.#listener.onStrayHandshake(handshake);
+    if (!this.isRunning || handshake.receiver === undefined) return;
+    if (handshake.id === localId || handshake.receiver.id !== localId)
+      return this.#listener.onStrayHandshake(handshake);
     const peer = this.#get(handshake.id);
     if (!peer.isCurrent(handshake, askedMs) || peer.isFormerMachine(handshake)) return;
     const nowMs = clock.nowMs();
@@ -250,14 +251,14 @@ export class Handshakes {
       peer.handshake !== undefined && peer.handshake.serial > handshake.serial ? peer.handshake : handshake;
     peer.handshake = newest;
     peer.outdated = undefined;
-    peer.isForeign = false;
+    peer.runsEtcd = false;
     peer.hasStartedEmpty = false;
     peer.isReachable = true;
     peer.heardMs = nowMs;
     peer.answeredMs = nowMs;
     this.judge(peer);
     if (peer.conflict === undefined) this.#store(peer, newest);
-    const isReport = askedMs !== undefined || handshake.about.runId === this.#own.runId;
+    const isReport = askedMs !== undefined || handshake.receiver.runId === this.#own.runId;
     const isFirstReport = isReport && !peer.hasReported && peer.conflict === undefined;
     peer.hasReported ||= isFirstReport;
     peer.wasTried ||= isReport;

@@ -19,7 +19,7 @@ import {
   replacedKey,
   supersedes,
 } from "@quorate/datadir";
-import type { Handshake, Knowledge } from "../../peer-rpc/handshake.ts";
+import type { Handshake, ViewOfReceiver } from "../../peer-rpc/handshake.ts";
 import type { Branch } from "../../peer-rpc/branch.ts";
 import type { CoreContext } from "../../core-context.ts";
 import { endsBefore } from "./divergence.ts";
@@ -143,7 +143,7 @@ export class OwnHandshake {
       fence: fence?.reason,
       fenceKind: fence?.kind,
       branch: this.#branch(entries),
-      about: receiver === undefined ? undefined : this.knowledgeOf(receiver),
+      receiver: receiver === undefined ? undefined : this.knowledgeOf(receiver),
     };
   }
 
@@ -158,7 +158,7 @@ export class OwnHandshake {
   }
 
   #branch(unapplied: readonly Entry[]): Branch {
-    const { left, membership, node, storage } = this.#context;
+    const { cloneGuard, membership, node, storage } = this.#context;
     const { extension, appliedState } = storage.stateMachine;
     // A snapshot that waits for its installation may have any writes.
     const applied = node.firstIndex - 1 > appliedState.index ? node.firstIndex - 1 : extension.writtenAt;
@@ -171,7 +171,7 @@ export class OwnHandshake {
       drops: dropsOf(extension),
       removedMembers: [...this.#removedMembers],
       seedPeers: this.seedPeers,
-      leftUrls: left.urls,
+      leftUrls: cloneGuard.urls,
       isStopped: storage.identity.record.isStopped === true,
       isQuorumDisconnected: this.#isQuorumDisconnected(),
     };
@@ -185,7 +185,7 @@ export class OwnHandshake {
     return [voters, votersOutgoing].some((half) => half.length > 0 && half.filter(runs).length < quorumOf(half.length));
   }
 
-  #claimOn({ id, handshake }: HandshakeReceiver): Knowledge["claim"] {
+  #claimOn({ id, handshake }: HandshakeReceiver): ViewOfReceiver["claim"] {
     const { membership, storage } = this.#context;
     // Name and URL must both match: a URL alone may be a typo, and many clusters use the same names.
     const member =
@@ -200,12 +200,12 @@ export class OwnHandshake {
     return member.name === "" ? "none" : "awaited";
   }
 
-  knowledgeOf(receiver: HandshakeReceiver): Knowledge {
+  knowledgeOf(receiver: HandshakeReceiver): ViewOfReceiver {
     const { id, runId, acknowledged } = receiver;
     const { membership, storage } = this.#context;
     return {
       id,
-      standing: membership.isRemoved(id) ? "removed" : membership.get(id) === undefined ? "unknown" : "member",
+      membership: membership.isRemoved(id) ? "removed" : membership.get(id) === undefined ? "unknown" : "member",
       claim: this.#claimOn(receiver),
       peerUrls: membership.get(id)?.peerUrls ?? [],
       runId,

@@ -13,7 +13,7 @@ export class PeerState {
   handshake: Handshake | undefined;
   conflict: Conflict | undefined;
   /** Whether the peer runs etcd, which has no handshakes. */
-  isForeign = false;
+  runsEtcd = false;
   /** Why its process is refused, if it runs a release that is too old. */
   outdated: string | undefined;
   /** Its last start was refused, because its data directory is empty. */
@@ -28,7 +28,7 @@ export class PeerState {
   hasReported = false;
   /** The last term in which the gate has accepted the peer as the leader. */
   followedTerm: Term = 0;
-  /** See `Knowledge`. */
+  /** See `ViewOfReceiver`. */
   acknowledged: LogIndex = 0;
   /** Whether a message has arrived since the last tick. The tick sets `heardMs`, so that no message reads the clock. */
   wasHeard = false;

@@ -20,34 +20,45 @@ const less = { revision: 3 };
 /** By default, the conflicting peer is the voter 2 after a fork, and has no quorum. */
 const conflictingPeer = ({
   id = 2n,
-  about = {},
+  receiver = {},
   conflict = {},
   known = {},
   hasWon = false,
   removedVoters = [],
   ...fields
 } = {}) => ({
-  handshake: handshake(id, { about: { standing: "member", claim: "started", isPublished: true, ...about }, ...fields }),
+  handshake: handshake(id, {
+    receiver: { membership: "member", claim: "started", isPublished: true, ...receiver },
+    ...fields,
+  }),
   conflict: { forkedAt: 1, ...conflict },
-  known: { standing: "member", claim: "started", ...known },
+  known: { membership: "member", claim: "started", ...known },
   hasWon,
   removedVoters,
 });
-const unknown = { standing: "unknown", claim: "none", isPublished: false };
+const unknown = { membership: "unknown", claim: "none", isPublished: false };
 const apart = { isOtherCluster: true };
 const stranger = (fields) => conflictingPeer({ id: 4n, voters: [1n, 4n, 5n], known: unknown, ...fields });
 const neighbour = (fields) =>
-  stranger({ voters: [9n, 4n, 5n], conflict: apart, about: { ...unknown, claim: "started" }, ...fields });
+  stranger({ voters: [9n, 4n, 5n], conflict: apart, receiver: { ...unknown, claim: "started" }, ...fields });
 const witness = (fields) => conflictingPeer({ conflict: { forkedAt: undefined, isOwnDiskLost: true }, ...fields });
 const remover = (hasCommonPast) =>
-  conflictingPeer({ about: { ...unknown, standing: "removed" }, conflict: { isForcedOut: true, hasCommonPast } });
+  conflictingPeer({ receiver: { ...unknown, membership: "removed" }, conflict: { isForcedOut: true, hasCommonPast } });
 const single = (fields) =>
-  conflictingPeer({ voters: [2n], lead: 2n, about: unknown, conflict: apart, known: { claim: "awaited" }, ...fields });
-const initial = (fields) => stranger({ conflict: apart, about: { claim: "awaited", isPublished: false }, ...fields });
+  conflictingPeer({
+    voters: [2n],
+    lead: 2n,
+    receiver: unknown,
+    conflict: apart,
+    known: { claim: "awaited" },
+    ...fields,
+  });
+const initial = (fields) =>
+  stranger({ conflict: apart, receiver: { claim: "awaited", isPublished: false }, ...fields });
 const knowsCopyAt = (url, copyGeneration = 1) => ({
-  branchPeers: [handshake(2n, { about: { disk: { ...disk, copyGeneration }, peerUrls: [url] } })],
+  branchPeers: [handshake(2n, { receiver: { disk: { ...disk, copyGeneration }, peerUrls: [url] } })],
 });
-const knowsRemoval = { branchPeers: [handshake(2n, { about: { standing: "removed", peerUrls: [] } })] };
+const knowsRemoval = { branchPeers: [handshake(2n, { receiver: { membership: "removed", peerUrls: [] } })] };
 const led = { hasLeader: true };
 const rejoin = { mayRejoin: true };
 
@@ -81,7 +92,7 @@ test.each([
     { branchPeers: [handshake(2n)] },
     "stay",
   ],
-  ["is called because of a typo", alone, [neighbour({ ...quorum, ...more, about: unknown })], led, "stay"],
+  ["is called because of a typo", alone, [neighbour({ ...quorum, ...more, receiver: unknown })], led, "stay"],
   ["was restored alone next to its cluster", { ...alone, ...restored }, [stranger()], led, "claimed"],
   ["serves a restored backup, and meets a stray", { ...alone, ...restoredAndUsed }, [stranger()], led, "stay"],
   [
@@ -95,11 +106,11 @@ test.each([
   ["is claimed by a higher quorum", {}, [stranger({ ...quorum, ...more })], led, "claimed"],
   ["is claimed by a lower quorum", {}, [stranger({ ...quorum, ...less })], led, "stay"],
   ["has the old address of an unrelated cluster", {}, [neighbour({ ...quorum, ...more })], led, "stay"],
-  ["is told of a higher quorum", {}, [stranger({ ...quorum, ...more, about: unknown })], led, "outranked"],
+  ["is told of a higher quorum", {}, [stranger({ ...quorum, ...more, receiver: unknown })], led, "outranked"],
   [
     "restarts next to the conflicting peer that has won",
     {},
-    [stranger({ ...more, about: unknown, hasWon: true })],
+    [stranger({ ...more, receiver: unknown, hasWon: true })],
     {},
     "outranked",
   ],

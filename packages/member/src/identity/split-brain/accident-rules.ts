@@ -16,14 +16,14 @@
 import { type MemberId, noMember } from "@quorate/base";
 import { isAlone, isEmpty } from "../../peer-rpc/handshake.ts";
 import type { Conflict } from "../handshake/conflict.ts";
-import type { EmptyFields, Only } from "../handshake/fields.ts";
+import type { EmptyFields, HandshakeFields } from "../handshake/fields.ts";
 import { areOneCluster, isClaimedBy, type ConflictingPeer } from "../handshake/conflicting-peer.ts";
 
 type Fork = Pick<Conflict, "forkedAt">;
 type RankFields = "hasWrites" | "bootstrapIndex" | "spans" | "revision" | "voters";
 
 /** How a conflicting peer compares with this member. */
-export interface Comparison {
+export interface TimelineComparison {
   readonly isOneCluster: boolean;
   readonly claimsMember: boolean;
   readonly hasQuorum: boolean;
@@ -31,27 +31,27 @@ export interface Comparison {
 }
 
 /** Tells whether an operator has asked for this timeline since the fork: by a restore, or by a forced start. */
-const isIntended = ({ bootstrapIndex }: Only<"bootstrapIndex">, { forkedAt = 1 }: Fork): boolean =>
+const isIntended = ({ bootstrapIndex }: HandshakeFields<"bootstrapIndex">, { forkedAt = 1 }: Fork): boolean =>
   bootstrapIndex >= forkedAt;
 
 /**
  * Tells whether an operator has asked for this timeline, and it counts as a cluster. A restored backup counts only from
  * its first new write on, because it may be an attempt to repair one member.
  */
-function isSettled(member: Only<"bootstrapIndex" | "spans" | "revision">, fork: Fork): boolean {
+function isSettled(member: HandshakeFields<"bootstrapIndex" | "spans" | "revision">, fork: Fork): boolean {
   const restoredRevision = member.spans.find(({ term }) => term > 1)?.revision ?? member.revision;
   return isIntended(member, fork) && (member.bootstrapIndex > 1 || member.revision > restoredRevision);
 }
 
 /** Returns the values by which timelines rank. The first value that differs decides, and the higher one wins. */
-function rankOf(member: Only<RankFields>, fork: Fork): number[] {
+function rankOf(member: HandshakeFields<RankFields>, fork: Fork): number[] {
   const revision = isIntended(member, fork) && !isSettled(member, fork) ? 1 : member.revision;
   const tieBreak = member.spans.findLast(({ markIndex }) => markIndex > 0)?.mark ?? 0;
   return [Number(member.hasWrites), Number(isSettled(member, fork)), revision, member.voters.length, tieBreak];
 }
 
 /** Tells whether the timeline of `other` ranks above that of this member. `other` gets the opposite result. */
-export function isOutranked(own: Only<RankFields>, other: Only<RankFields>, fork: Fork): boolean {
+export function isOutranked(own: HandshakeFields<RankFields>, other: HandshakeFields<RankFields>, fork: Fork): boolean {
   const ours = rankOf(own, fork);
   const theirs = rankOf(other, fork);
   const at = ours.findIndex((value, i) => value !== theirs[i]);
@@ -60,30 +60,37 @@ export function isOutranked(own: Only<RankFields>, other: Only<RankFields>, fork
 
 /**
  * Tells whether a peer has a leader, and keeps a quorum without the voters in `leaving`. Only a voter counts as
- * proof. The previous release must reach the same verdict, so this rule cannot change on one side.
+ * proof. The previous release must reach the same decision, so this rule cannot change on one side.
  */
-function hasQuorumWithout(leaving: readonly MemberId[], { id, lead, voters }: Only<"id" | "lead" | "voters">): boolean {
+function hasQuorumWithout(
+  leaving: readonly MemberId[],
+  { id, lead, voters }: HandshakeFields<"id" | "lead" | "voters">,
+): boolean {
   const staying = voters.filter((voter) => !leaving.includes(voter));
   return lead !== noMember && voters.includes(id) && staying.length * 2 > voters.length;
 }
 
 /** @param removed voters of other branches that this timeline has removed. They stop when they meet this timeline. */
 export const compareWithPeer = (
-  own: Only<"id" | EmptyFields | RankFields>,
-  peer: ConflictingPeer<Only<"id" | "lead" | "about" | RankFields>>,
+  own: HandshakeFields<"id" | EmptyFields | RankFields>,
+  peer: ConflictingPeer<HandshakeFields<"id" | "lead" | "receiver" | RankFields>>,
   removed: readonly MemberId[],
-): Comparison => ({
+): TimelineComparison => ({
   isOneCluster: areOneCluster(own, peer),
   claimsMember: isClaimedBy(own, peer),
   hasQuorum: hasQuorumWithout([own.id, ...removed], peer.handshake),
   ranksHigher: isOutranked(own, peer.handshake, peer.conflict),
 });
 
-type Own = Only<"id" | "voters" | "hasWrites">;
-type BranchPeers = readonly Only<"hasWrites">[];
+type Own = HandshakeFields<"id" | "voters" | "hasWrites">;
+type BranchPeers = readonly HandshakeFields<"hasWrites">[];
 
 /** Tells whether this member must yield to a conflicting peer that claims it, or has removed it. */
-function isWeaker(own: Own, { isOneCluster, hasQuorum, ranksHigher }: Comparison, branchPeers: BranchPeers): boolean {
+function isWeaker(
+  own: Own,
+  { isOneCluster, hasQuorum, ranksHigher }: TimelineComparison,
+  branchPeers: BranchPeers,
+): boolean {
   if (!own.hasWrites) return !branchPeers.some(({ hasWrites }) => hasWrites);
   if (isAlone(own)) return hasQuorum || ranksHigher;
   return isOneCluster && hasQuorum && ranksHigher;
@@ -92,12 +99,12 @@ function isWeaker(own: Own, { isOneCluster, hasQuorum, ranksHigher }: Comparison
 /** Rule `forced-out`: the peer has removed this member after the fork, and shares its past or is stronger. */
 export const isForcedOutBy = (
   own: Own,
-  peer: Pick<ConflictingPeer, "conflict"> & Comparison,
+  peer: Pick<ConflictingPeer, "conflict"> & TimelineComparison,
   branchPeers: BranchPeers,
 ): boolean => peer.conflict.isForcedOut && (peer.conflict.hasCommonPast || isWeaker(own, peer, branchPeers));
 
 /** Rule `claimed`: a stronger peer counts this member as one of its own. */
-export const yieldsToClaim = (own: Own, peer: Comparison, branchPeers: BranchPeers): boolean =>
+export const yieldsToClaim = (own: Own, peer: TimelineComparison, branchPeers: BranchPeers): boolean =>
   peer.claimsMember && isWeaker(own, peer, branchPeers);
 
 /**
@@ -105,33 +112,33 @@ export const yieldsToClaim = (own: Own, peer: Comparison, branchPeers: BranchPee
  * timeline, and does not count. An empty member that has never published may yet be accepted with its new disk.
  */
 export function isVoterAgainst(
-  own: Only<EmptyFields>,
-  { handshake, conflict }: ConflictingPeer<Only<"id" | "about" | EmptyFields>>,
+  own: HandshakeFields<EmptyFields>,
+  { handshake, conflict }: ConflictingPeer<HandshakeFields<"id" | "receiver" | EmptyFields>>,
   voters: readonly MemberId[],
 ): boolean {
   if (!voters.includes(handshake.id) || isEmpty(handshake)) return false;
   const isForked = conflict.forkedAt !== undefined && !conflict.isOtherCluster;
-  return !isEmpty(own) || handshake.about?.isPublished === true || isForked;
+  return !isEmpty(own) || handshake.receiver?.isPublished === true || isForked;
 }
 
 /** Rule `outranked`: both branches could take writes, and the branch of this member ranks lower. */
 export function losesByRank(
-  own: Only<"id" | "voters" | EmptyFields>,
-  peer: ConflictingPeer<Only<"id" | "voters" | "about" | "hasWrites">> & Comparison,
+  own: HandshakeFields<"id" | "voters" | EmptyFields>,
+  peer: ConflictingPeer<HandshakeFields<"id" | "voters" | "receiver" | "hasWrites">> & TimelineComparison,
   hasLeader: boolean,
 ): boolean {
   const { handshake, conflict, known, hasWon } = peer;
   if (isEmpty(own) || conflict.forkedAt === undefined) return false;
 
   // If both members stopped, no branch would serve. So this member stays if another rule stops the peer.
-  const isPeerForcedOut = known.standing === "removed" && conflict.hasCommonPast;
-  const isPeerClaimed = isAlone(handshake) && known.claim === "started" && handshake.about?.standing === "unknown";
+  const isPeerForcedOut = known.membership === "removed" && conflict.hasCommonPast;
+  const isPeerClaimed = isAlone(handshake) && known.claim === "started" && handshake.receiver?.membership === "unknown";
   if (isPeerForcedOut || isPeerClaimed) return false;
 
   // This member lists the peer as an initial member, but the peer runs a cluster without this member.
-  const awaitsPeer = known.claim === "awaited" && handshake.about?.claim === "none";
+  const awaitsPeer = known.claim === "awaited" && handshake.receiver?.claim === "none";
   // The reverse: this member runs alone, but the peer lists it as an initial member.
-  const isAwaited = handshake.about?.claim === "awaited" && isAlone(own);
+  const isAwaited = handshake.receiver?.claim === "awaited" && isAlone(own);
   // Any other two clusters have only used the same address, and both keep serving.
   const areRivals = peer.isOneCluster || isAwaited || awaitsPeer;
 
@@ -150,7 +157,7 @@ export function losesByRank(
  * serve again as soon as the conflicting peer is down.
  */
 export const isStray = (
-  own: Own & Only<"bootstrapIndex">,
-  { conflict, isOneCluster }: Pick<ConflictingPeer, "conflict"> & Comparison,
+  own: Own & HandshakeFields<"bootstrapIndex">,
+  { conflict, isOneCluster }: Pick<ConflictingPeer, "conflict"> & TimelineComparison,
   isClaimed: boolean,
 ): boolean => isOneCluster && !isIntended(own, conflict) && (!own.hasWrites || (isAlone(own) && isClaimed));

@@ -123,7 +123,7 @@ export function conflictText(
 export function exitText(context: CoreContext, own: Handshake, { rule, conflictingPeers }: ConflictExit): string {
   const [{ handshake, conflict }] = conflictingPeers;
   const names = eachPeer(conflictingPeers);
-  if (rule === "outranked" && handshake.about?.claim !== "started") {
+  if (rule === "outranked" && handshake.receiver?.claim !== "started") {
     return (
       `${names} runs another cluster, at revision ${handshake.revision}, and both clusters count the same machine as a member. Only one of ` +
       `them may take writes. ${ownWrites(context, own, handshake, conflict.forkedAt)} To go on with the data of the other branch, ` +
@@ -131,7 +131,7 @@ export function exitText(context: CoreContext, own: Handshake, { rule, conflicti
     );
   }
   const text = conflictText(context, own, conflictingPeers);
-  if (rule !== "claimed" || handshake.about?.standing === "member") return text;
+  if (rule !== "claimed" || handshake.receiver?.membership === "member") return text;
   return `${names} has a member with this name and peer URL, but with another ID. If this is a new cluster on purpose, stop all members of the old one. ${text}`;
 }
 

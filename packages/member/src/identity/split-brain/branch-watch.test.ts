@@ -24,7 +24,7 @@ function watchOf(own: Handshake) {
     logger: silentLogger,
     storage: { identity: { record: {}, save: async () => undefined } },
     membership: { list: () => [] },
-    machines: { ask },
+    rpc: { call: ask },
     fail,
   };
   const watch = new BranchWatch(context, { runId: own.runId, for: () => own, onMet: () => undefined }, {});
@@ -34,7 +34,7 @@ function watchOf(own: Handshake) {
 
 test("a member remembers 16 machines of another branch, and none with an invalid URL", () => {
   const { watch } = watchOf(goingOn(4n));
-  const meet = (url: string) => watch.meet({ ...aheadHandshake(1), peerUrls: [url] }, { divergentWrites });
+  const meet = (url: string) => watch.onHandshake({ ...aheadHandshake(1), peerUrls: [url] }, { divergentWrites });
   meet("no URL");
   expect(watch.diverged).toEqual([]);
   for (let port = 1; port <= 20; port++) meet(`http://old:${port}`);
@@ -46,7 +46,7 @@ test.each([
   [0n, [0, 1000, 2000, 3000, 4000, 5000]],
 ])("a member with the leader %i asks the other branch at %j ms", async (lead, expected) => {
   const { world, watch } = watchOf(goingOn(lead));
-  watch.meet(aheadHandshake(1), { divergentWrites });
+  watch.onHandshake(aheadHandshake(1), { divergentWrites });
   for (; world.nowMs <= 5000; world.nowMs += 500) {
     watch.onTick();
     await new Promise(setImmediate);

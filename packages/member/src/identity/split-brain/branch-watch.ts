@@ -3,18 +3,18 @@
  * It is idle until this member meets another branch.
  *
  * ```
- *   serving ── stop ─▶ stopped: it starts again, and only answers questions ── resume ─▶ serving
+ *   serving ── stop ─▶ stopped: it starts again, and only answers calls ── resume ─▶ serving
  *   any ────── join ─▶ the machine asks to join the other branch. Without a leader there, it is stopped again
  * ```
  *
  * A member passes the handshakes of another branch on to its own members, because they may not reach that branch.
  */
-import { invariant, type Job, noMember, RepeatFilter } from "@quorate/base";
+import { invariant, type Job, noMember, LogThrottle } from "@quorate/base";
 import { checkedPeerUrls, fromJson, toJson } from "@quorate/datadir";
 import { byNewestLog, type Handshake } from "../../peer-rpc/handshake.ts";
 import { type DivergedMember, divergedMemberSchema } from "../../peer-rpc/reports.ts";
 import type { DivergentWrites } from "../../peer-rpc/branch.ts";
-import { askReport } from "../../peer-rpc/survey.ts";
+import { fetchReport } from "../../peer-rpc/peer-discovery.ts";
 import type { CoreContext } from "../../core-context.ts";
 import { covers, hasDivergentWrites, haveDiverged, runsStart, shareMachine } from "../handshake/divergence.ts";
 import type { OwnHandshake } from "../handshake/own-handshake.ts";
@@ -25,14 +25,14 @@ import { decideSplitBrain, branchOutcomeOf, decisionOf } from "./decide.ts";
 /** A handshake decides only for this number of election timeouts. */
 const freshElections = 3;
 /** Election timeouts between the requests of a member that keeps serving. The other branch tells it of each change. */
-const calmElections = 5;
+const idleElections = 5;
 const divergedMax = 16;
-const sightingsMax = 64;
+const receivedMax = 64;
 /** A request forwards at most this many handshakes of another branch. */
 export const passedMax = 2;
 const warnMs = 30_000;
 
-interface Sighting {
+interface ReceivedHandshake {
   readonly handshake: Handshake;
   readonly atMs: number;
   readonly isConfirmed: boolean;
@@ -73,13 +73,13 @@ export class BranchWatch {
    * off.
    */
   readonly #diverged: Map<string, DivergedMember>;
-  readonly #sightings: Map<string, Sighting> = new Map();
+  readonly #received: Map<string, ReceivedHandshake> = new Map();
   /** One request at a time for each URL. */
   readonly #job: Job<string>;
   /** How often `hurry` was called. */
   #hurries = 0;
   readonly #asked: Set<string> = new Set();
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   #isAbstaining = false;
 
   constructor(context: CoreContext, own: OwnHandshake, listener: BranchListener) {
@@ -87,7 +87,7 @@ export class BranchWatch {
     this.#own = own;
     this.#listener = listener;
     this.#job = context.tasks.job();
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs(), warnMs);
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs(), warnMs);
     const stored = (context.storage.identity.record.opposites ?? []).flatMap(
       (json) => fromJson(divergedMemberSchema, json) ?? [],
     );
@@ -121,7 +121,7 @@ export class BranchWatch {
   }
 
   /** Takes the handshake of any member. @returns whether part R of `decide.ts` decides about it. */
-  meet(handshake: Handshake, arrival: Arrival = {}): boolean {
+  onHandshake(handshake: Handshake, arrival: Arrival = {}): boolean {
     if (!this.isRunning || handshake.runId === this.#own.runId) return false;
     this.#own.onMet(handshake);
     const own = this.#own.for();
@@ -135,7 +135,7 @@ export class BranchWatch {
           divergentWrites: arrival.divergentWrites ?? this.#diverged.get(addressOf(handshake))?.divergentWrites,
         });
       else this.#forget(addressOf(handshake));
-      this.#review(own);
+      this.#reconcile(own);
     }
     return decision !== undefined && decision.rule !== "apart";
   }
@@ -143,13 +143,13 @@ export class BranchWatch {
   /** @returns false if the handshake is not used, for example because a later one of this machine is known. */
   #sight(handshake: Handshake, { isPassedOn = false, isConfirmed }: Arrival): boolean {
     const atMs = this.#context.clock.nowMs();
-    const before = this.#sightings.get(addressOf(handshake));
-    if (before === undefined && (this.#sightings.size >= sightingsMax || !checkedPeerUrls(handshake.peerUrls)))
+    const before = this.#received.get(addressOf(handshake));
+    if (before === undefined && (this.#received.size >= receivedMax || !checkedPeerUrls(handshake.peerUrls)))
       return false;
     const isSameProcess = before?.handshake.runId === handshake.runId;
     if (isSameProcess ? before.handshake.serial >= handshake.serial : isPassedOn && this.#isFresh(before?.directMs))
       return false;
-    this.#sightings.set(addressOf(handshake), {
+    this.#received.set(addressOf(handshake), {
       handshake,
       atMs,
       isConfirmed: isConfirmed ?? (isSameProcess && before.isConfirmed && handshake.lead !== noMember),
@@ -172,7 +172,7 @@ export class BranchWatch {
       member.handshake.branch.writtenAt !== before?.handshake.branch.writtenAt;
     if (isOutdated && before?.divergentWrites !== undefined) return;
     this.#diverged.set(addressOf(member.handshake), member);
-    if (before === undefined) this.hurry();
+    if (before === undefined) this.pollNow();
     if (
       before?.handshake.runId !== member.handshake.runId ||
       before.divergentWrites?.count !== member.divergentWrites?.count
@@ -190,7 +190,7 @@ export class BranchWatch {
   }
 
   /** Makes the next tick ask all watched members again. */
-  hurry(): void {
+  pollNow(): void {
     this.#hurries += 1;
     this.#job.wake();
   }
@@ -203,48 +203,48 @@ export class BranchWatch {
   onTick(): void {
     const { logger, node } = this.#context;
     invariant(!this.isStopped || node.role !== "leader", "a member leads although it has stopped serving");
-    for (const [address, { atMs }] of this.#sightings) if (!this.#isFresh(atMs)) this.#sightings.delete(address);
+    for (const [address, { atMs }] of this.#received) if (!this.#isFresh(atMs)) this.#received.delete(address);
     // An operator cannot choose about a member that has gone before it has told its writes.
     for (const [address, { divergentWrites }] of this.#diverged)
-      if (divergentWrites === undefined && !this.isStopped && !this.#sightings.has(address)) this.#forget(address);
+      if (divergentWrites === undefined && !this.isStopped && !this.#received.has(address)) this.#forget(address);
     if (this.isIdle) return this.#asked.clear();
     const urls = new Set([...this.diverged.flatMap(({ handshake }) => handshake.peerUrls), ...this.#branchPeerUrls()]);
-    for (const url of urls) this.#job.run(() => this.#ask(url), url);
-    if (this.#repeats.hasPassed("choice") || ![...urls].every((url) => this.#asked.has(url))) return;
+    for (const url of urls) this.#job.run(() => this.#poll(url), url);
+    if (this.#logThrottle.hasPassed("choice") || ![...urls].every((url) => this.#asked.has(url))) return;
     const advice = this.choice;
-    if (advice === undefined || !this.#repeats.passes("choice")) return;
+    if (advice === undefined || !this.#logThrottle.passes("choice")) return;
     logger.log("error", "split brain: a choice between two branches of the cluster waits", { advice });
   }
 
   /** @returns the pause before the next request to this URL. */
-  async #ask(url: string): Promise<number> {
-    const { machines, options } = this.#context;
+  async #poll(url: string): Promise<number> {
+    const { rpc, options } = this.#context;
     const own = this.#own.for();
-    const heard = [...this.#sightings].filter(
+    const heard = [...this.#received].filter(
       ([address, one]) => this.#diverged.has(address) && this.#isFresh(one.directMs),
     );
     const passed = heard.map(([, { handshake }]) => handshake).toSorted(byNewestLog);
     const confirm = this.diverged.some(({ handshake }) => branchOutcomeOf(own, handshake) === "joins");
-    const report = await askReport(machines, url, { confirm, against: own, met: passed.slice(0, passedMax) });
-    const elections = this.isStopped || confirm || own.lead === noMember ? 1 : calmElections;
+    const report = await fetchReport(rpc, url, { confirm, against: own, met: passed.slice(0, passedMax) });
+    const elections = this.isStopped || confirm || own.lead === noMember ? 1 : idleElections;
     this.#asked.add(url);
     if (!this.isRunning) return 0;
     const hurries = this.#hurries;
     if (report.kind === "waiting" && report.condition === "empty") this.#forget(report.peerUrls.join());
-    if (report.kind === "member") this.meet(report.handshake, report);
-    else this.#review(this.#own.for());
+    if (report.kind === "member") this.onHandshake(report.handshake, report);
+    else this.#reconcile(this.#own.for());
     // If the report has shown a new member of another branch, this URL is asked again like all others.
     return this.#hurries === hurries ? elections * options.electionMs : 0;
   }
 
-  #review(own: Handshake): void {
+  #reconcile(own: Handshake): void {
     for (const [address, { handshake }] of this.#diverged) if (!matters(own, handshake)) this.#forget(address);
     const decision = decideSplitBrain({
       kind: "branches",
       own,
-      heard: [...this.#sightings.values()],
+      heard: [...this.#received.values()],
       remembered: this.diverged.map(
-        ({ handshake }) => this.#sightings.get(addressOf(handshake))?.handshake ?? handshake,
+        ({ handshake }) => this.#received.get(addressOf(handshake))?.handshake ?? handshake,
       ),
       hasAskedBranchPeers: this.#branchPeerUrls().every((url) => this.#asked.has(url)),
     });

@@ -1,4 +1,4 @@
-import { hexId, invariant, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, invariant, type MemberId, noMember, LogThrottle } from "@quorate/base";
 import { adviseSelf } from "@quorate/datadir";
 import type { CoreContext } from "../../core-context.ts";
 import { lostDataText, movedText, noQuorumText, replacedText } from "../fencing/advice.ts";
@@ -29,7 +29,7 @@ export class ConflictHandler {
   readonly #own: OwnHandshake;
   readonly #lostDisk: LostDisk;
   readonly #listener: ConflictListener;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   /** Set while this member tells its branch peers of a conflicting peer, before it exits. */
   #isLeaving = false;
 
@@ -43,16 +43,16 @@ export class ConflictHandler {
     this.#own = parts.own;
     this.#lostDisk = parts.lostDisk;
     this.#listener = listener;
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs(), repeatMs);
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs(), repeatMs);
   }
 
   onTick(): void {
     const hasConflict = this.#handshakes.all().some(({ conflict }) => conflict !== undefined);
-    if (this.#lostDisk.isFenced || hasConflict) this.review();
+    if (this.#lostDisk.isFenced || hasConflict) this.reconcile();
   }
 
   /** Call this with each handshake that shows a conflict, or a successor of this directory. */
-  review(): void {
+  reconcile(): void {
     if (this.#isLeaving || !this.#handshakes.isRunning) return;
     // A member that has stopped serving must not exit, because `quorate recover --keep` needs its answers.
     if (this.#context.storage.identity.record.isStopped === true) return;
@@ -105,7 +105,7 @@ export class ConflictHandler {
   }
 
   #exit({ own, branchPeers, hasLeader }: ConflictFacts, exit: ConflictExit): void {
-    const { clusterId, machines, options } = this.#context;
+    const { clusterId, rpc, options } = this.#context;
     const [{ handshake }] = exit.conflictingPeers;
     invariant(!isRecoverySplit(own, handshake), "a rule for accidents decides after a recovery");
     const losesWrites = exit.isFinal && runsStart(own) && hasDivergentWrites(own, handshake);
@@ -120,7 +120,7 @@ export class ConflictHandler {
     this.#isLeaving = true;
     const request = { clusterId, urls: handshake.peerUrls };
     const told = branchPeers.map(({ id }) =>
-      machines.ask(this.#handshakes.urlsOf(id), "conflictingPeer", request, { onceMs: 2 * options.heartbeatMs }),
+      rpc.call(this.#handshakes.urlsOf(id), "conflictingPeer", request, { onceMs: 2 * options.heartbeatMs }),
     );
     Promise.all(told).then(end, (error: unknown) => this.#context.fail(error));
   }
@@ -158,11 +158,11 @@ export class ConflictHandler {
 
   #isMissing(id: MemberId): boolean {
     const peer = this.#handshakes.find(id);
-    return peer === undefined || !(peer.isReachable || (peer.isForeign && this.#context.link.activeSince(id) > 0));
+    return peer === undefined || !(peer.isReachable || (peer.runsEtcd && this.#context.link.activeSince(id) > 0));
   }
 
   #warn(key: string, message: string, id: MemberId, advice: () => string): void {
-    if (this.#repeats.passes(key))
+    if (this.#logThrottle.passes(key))
       this.#context.logger.log("warn", message, { "member-id": hexId(id), advice: advice() });
   }
 }

@@ -237,24 +237,28 @@ test("of two serving branches after an accident, exactly one stops", () => {
     fc.record({
       revision: fc.integer({ min: 2, max: 4 }),
       partners: fc.constantFrom([], [10n * n, 10n * n + 1n]),
-      standing: fc.constantFrom("unknown", "member", "removed"),
+      membership: fc.constantFrom("unknown", "member", "removed"),
     });
   const property = fc.property(branchOf(1n), branchOf(2n), (...branches) => {
     // Two branches that have removed each other both stop.
-    fc.pre(branches.some(({ standing }) => standing !== "removed"));
-    const handshakes = branches.map(({ revision, partners, standing }, at) => {
+    fc.pre(branches.some(({ membership }) => membership !== "removed"));
+    const handshakes = branches.map(({ revision, partners, membership }, at) => {
       const id = BigInt(at + 1);
       const spans = [...commonSpans, span(3, 11, 20, { mark: at })];
-      const about = { standing, claim: standing === "member" ? "started" : "none", isPublished: standing === "member" };
-      return oldHandshake(at + 1, { spans, revision, lead: id, voters: [id, ...partners], about });
+      const receiver = {
+        membership,
+        claim: membership === "member" ? "started" : "none",
+        isPublished: membership === "member",
+      };
+      return oldHandshake(at + 1, { spans, revision, lead: id, voters: [id, ...partners], receiver });
     });
     const stops = handshakes.map((own, at) => {
       const conflictingPeer = {
         handshake: handshakes[1 - at],
         conflict: conflictOf(own, handshakes[1 - at]),
-        known: own.about,
+        known: own.receiver,
         hasWon: false,
-        removedVoters: own.about.standing === "removed" ? [handshakes[1 - at].id] : [],
+        removedVoters: own.receiver.membership === "removed" ? [handshakes[1 - at].id] : [],
       };
       const facts = {
         kind: "conflict",

@@ -81,7 +81,7 @@ import { hasDivergentWrites, haveDiverged, listsMember, forkPointOf, runsStart }
 import type { ConflictingPeer } from "../handshake/conflicting-peer.ts";
 import {
   compareWithPeer,
-  type Comparison,
+  type TimelineComparison,
   isForcedOutBy,
   isStray,
   isVoterAgainst,
@@ -120,7 +120,7 @@ export function decideSplitBrain(facts: ConflictFacts | BranchFacts): ConflictDe
 
 // Parts D and A: disks and accidents
 
-type ComparedPeer = ConflictingPeer & Comparison;
+type ComparedPeer = ConflictingPeer & TimelineComparison;
 
 function decideConflict(facts: ConflictFacts): ConflictDecision {
   const { own, branchPeers } = facts;

@@ -20,7 +20,7 @@ import { isByOperator } from "@quorate/state";
 import type { DropRecord } from "@quorate/datadir";
 import { type Handshake, showsQuorum } from "../../peer-rpc/handshake.ts";
 import { covers, isRecovered, partedByRecovery, runsStart, shareMachine } from "../handshake/divergence.ts";
-import type { Only } from "../handshake/fields.ts";
+import type { HandshakeFields } from "../handshake/fields.ts";
 
 /**
  * - `new`: an operator has recovered or restored this branch, and the other one is `old`.
@@ -30,7 +30,7 @@ import type { Only } from "../handshake/fields.ts";
  */
 export type BranchRole = "old" | "new" | "both-new" | "neighbour" | "unrelated";
 
-type Restorable = Only<
+type Restorable = HandshakeFields<
   "clusterId" | "peerUrls" | "spans" | "revision" | "ancestor" | "members" | "seedPeers" | "evictedPeers"
 >;
 
@@ -41,21 +41,21 @@ export function onlyOne<T>(a: T, b: T, holds: (one: T, other: T) => boolean): T 
 }
 
 const calls = (
-  { branch: { seedPeers = [], members } }: Only<"seedPeers" | "members">,
-  { peerUrls }: Only<"peerUrls">,
+  { branch: { seedPeers = [], members } }: HandshakeFields<"seedPeers" | "members">,
+  { peerUrls }: HandshakeFields<"peerUrls">,
 ): boolean => [...seedPeers, ...members.flatMap((member) => member.peerUrls)].some((url) => peerUrls.includes(url));
 
 /** Returns the revision at which a restored timeline began, or 0 if it began empty. A later restore begins higher. */
-function restoredRevision({ spans: [first, second], revision }: Only<"spans" | "revision">): number {
+function restoredRevision({ spans: [first, second], revision }: HandshakeFields<"spans" | "revision">): number {
   return first?.term === 1 && first.mark !== 0 ? second?.revision || revision : 0;
 }
 
 /** Tells whether `init --without` has named a member of `other`. The answer does not depend on `--peers`. */
-const hasEvicted = ({ branch }: Only<"evictedPeers">, other: Only<"members">): boolean =>
+const hasEvicted = ({ branch }: HandshakeFields<"evictedPeers">, other: HandshakeFields<"members">): boolean =>
   other.branch.members.some(({ peerUrls }) => peerUrls.some((url) => branch.evictedPeers.includes(url)));
 
 /** Tells whether `one` was restored from a backup of the cluster of `other`. */
-const isRestoredFrom = (one: Only<"ancestor">, other: Only<"clusterId">): boolean =>
+const isRestoredFrom = (one: HandshakeFields<"ancestor">, other: HandshakeFields<"clusterId">): boolean =>
   one.branch.ancestor?.clusterId === other.clusterId;
 
 /** Tells whether `one` comes from a later restore than `other`, for the same cluster or on one of the same machines. */
@@ -99,24 +99,27 @@ export function rolesOf(a: Handshake, b: Handshake, at: LogIndex): readonly [Bra
 }
 
 /** Returns the choices against the cluster of `dropped` that an operator has made since the fork point. */
-const dropsAgainst = (dropped: Only<"clusterId">, kept: Only<"drops">, at: LogIndex): DropRecord[] =>
-  kept.branch.drops.filter((drop) => drop.clusterId === dropped.clusterId && drop.at >= at);
+const dropsAgainst = (
+  dropped: HandshakeFields<"clusterId">,
+  kept: HandshakeFields<"drops">,
+  at: LogIndex,
+): DropRecord[] => kept.branch.drops.filter((drop) => drop.clusterId === dropped.clusterId && drop.at >= at);
 
 /** Tells whether a client has written since the first recovery or restore from `at` on. */
-const hasNewWrites = ({ spans, branch }: Only<"spans" | "writtenAt">, at: LogIndex): boolean =>
+const hasNewWrites = ({ spans, branch }: HandshakeFields<"spans" | "writtenAt">, at: LogIndex): boolean =>
   branch.writtenAt > (spans.find((span) => span.from >= at && isByOperator(span))?.to ?? at - 1);
 
 /** Rule `dropped`: an operator has seen all writes of `one`, and has kept the branch of `other`. */
 export const isDropped = (
-  one: Only<"clusterId" | "id" | "bootstrapIndex" | "spans" | "writtenAt">,
-  other: Only<"isStopped" | "drops">,
+  one: HandshakeFields<"clusterId" | "id" | "bootstrapIndex" | "spans" | "writtenAt">,
+  other: HandshakeFields<"isStopped" | "drops">,
   at: LogIndex,
 ): boolean => !other.branch.isStopped && dropsAgainst(one, other, at).some((drop) => covers(drop, one));
 
 /** Rule `removed`: `one` was recovered from a member that an operator had removed. */
 export function isFromRemovedMember(
-  one: Only<"recovery" | "drops">,
-  other: Only<"clusterId" | "removedMembers">,
+  one: HandshakeFields<"recovery" | "drops">,
+  other: HandshakeFields<"clusterId" | "removedMembers">,
   at: LogIndex,
 ): boolean {
   const { recovery } = one.branch;
@@ -125,17 +128,23 @@ export function isFromRemovedMember(
 }
 
 /** Rule `contained`: `other` has all client writes of `one`, and has not stopped. */
-export const isContained = (one: Only<"writtenAt">, other: Only<"isStopped">, at: LogIndex): boolean =>
-  one.branch.writtenAt < at && !other.branch.isStopped;
+export const isContained = (
+  one: HandshakeFields<"writtenAt">,
+  other: HandshakeFields<"isStopped">,
+  at: LogIndex,
+): boolean => one.branch.writtenAt < at && !other.branch.isStopped;
 
 /** Rule `stopped`: `one` has already stopped serving. */
-export const hasStopped = (one: Only<"isStopped">): boolean => one.branch.isStopped;
+export const hasStopped = (one: HandshakeFields<"isStopped">): boolean => one.branch.isStopped;
 
 /** Rule `chosen`: an operator has kept the branch of `other`. */
-export const isChosenAgainst = (one: Only<"clusterId">, other: Only<"drops">, at: LogIndex): boolean =>
-  dropsAgainst(one, other, at).length > 0;
+export const isChosenAgainst = (
+  one: HandshakeFields<"clusterId">,
+  other: HandshakeFields<"drops">,
+  at: LogIndex,
+): boolean => dropsAgainst(one, other, at).length > 0;
 
-type Ranked = Only<"runId" | "spans" | "writtenAt" | "recovery">;
+type Ranked = HandshakeFields<"runId" | "spans" | "writtenAt" | "recovery">;
 
 /**
  * Rule `rank`: compares two recovered branches. The first value that differs decides; the last three only break a tie.
@@ -154,7 +163,7 @@ export function isLowerRecovery(one: Ranked, other: Ranked, at: LogIndex): boole
 }
 
 /** Rule `written`: a client has written to `other` since its recovery or restore. */
-export const isOtherWritten = (_one: unknown, other: Only<"spans" | "writtenAt">, at: LogIndex): boolean =>
+export const isOtherWritten = (_one: unknown, other: HandshakeFields<"spans" | "writtenAt">, at: LogIndex): boolean =>
   hasNewWrites(other, at);
 
 /**
@@ -162,9 +171,9 @@ export const isOtherWritten = (_one: unknown, other: Only<"spans" | "writtenAt">
  * follower may not have noticed yet that this leader has left.
  */
 export const hasOtherQuorum = (
-  one: Only<"recovery">,
-  other: Only<"id" | "lead" | "voters" | "isQuorumDisconnected">,
+  one: HandshakeFields<"recovery">,
+  other: HandshakeFields<"id" | "lead" | "voters" | "isQuorumDisconnected">,
 ): boolean => showsQuorum(other) && !other.branch.isQuorumDisconnected && other.lead !== one.branch.recovery?.by;
 
 /** Rule `apart`: of two clusters that share a machine, the one without a leader waits. */
-export const isLeaderless = ({ lead }: Only<"lead">): boolean => lead === noMember;
+export const isLeaderless = ({ lead }: HandshakeFields<"lead">): boolean => lead === noMember;

@@ -16,7 +16,7 @@ import type { Readiness } from "../facts/readiness.ts";
 import { promoteAtLeader } from "./promotion-forwarding.ts";
 
 /**
- * Handles requests for a single membership change: gathers the facts, asks for the verdict, waits, and proposes. All
+ * Handles requests for a single membership change: gathers the facts, asks for the decision, waits, and proposes. All
  * methods reject with a `KvError` that explains itself, or with an `AbortError` if the caller's signal fired.
  */
 export class MembershipChanges {
@@ -71,9 +71,9 @@ export class MembershipChanges {
 
   async #add(peerUrls: readonly string[], wanted: Addition["role"], caller: ChangeCaller): Promise<MemberRecord> {
     for (let hasWaited = false; ; hasWaited = true) {
-      const verdict = decideAddition(wanted, additionFacts(this.#context, peerUrls), hasWaited);
-      if (verdict.kind === "refuse") throw toChangeError(verdict.refusal);
-      if (verdict.kind === "add") return await this.#proposeAddition(peerUrls, verdict, caller);
+      const decision = decideAddition(wanted, additionFacts(this.#context, peerUrls), hasWaited);
+      if (decision.kind === "refuse") throw toChangeError(decision.refusal);
+      if (decision.kind === "add") return await this.#proposeAddition(peerUrls, decision, caller);
       invariant(!hasWaited, "an addition waits twice");
       await this.#catchUp(caller);
     }
@@ -133,17 +133,17 @@ export class MembershipChanges {
 
   async #judgeAndUpdate(id: MemberId, peerUrls: readonly string[], caller: ChangeCaller): Promise<void> {
     this.#parts.queue.checkWanted(caller);
-    const verdict = await this.#counted(() => judgeUpdate(this.#context, id, peerUrls, caller.deadlineMs));
-    if (verdict.kind === "answers") return await this.recordUrls(id, peerUrls, caller);
-    if (verdict.kind === "refused")
-      throw toChangeError(checkUnchanged(this.#context, verdict.judgedFor) ?? verdict.refusal);
-    await this.recordUrls(id, peerUrls, caller, verdict.judgedFor);
-    if (verdict.warning === undefined) return;
-    const advice = verdict.warning;
+    const decision = await this.#counted(() => judgeUpdate(this.#context, id, peerUrls, caller.deadlineMs));
+    if (decision.kind === "answers") return await this.recordUrls(id, peerUrls, caller);
+    if (decision.kind === "refused")
+      throw toChangeError(checkUnchanged(this.#context, decision.judgedFor) ?? decision.refusal);
+    await this.recordUrls(id, peerUrls, caller, decision.judgedFor);
+    if (decision.warning === undefined) return;
+    const advice = decision.warning;
     this.#log.log("warn", "updated a member that does not run at its new peer URLs", { advice });
   }
 
-  /** Changes peer URLs that the caller has checked. @param judgedFor see `UpdateVerdict`. */
+  /** Changes peer URLs that the caller has checked. @param judgedFor see `UpdateDecision`. */
   recordUrls(id: MemberId, peerUrls: readonly string[], caller: ChangeCaller = {}, judgedFor?: number): Promise<void> {
     const type = ConfChangeType.updateNode;
     const context = changeContext({ id, peerUrls, isLearner: false, name: "", clientUrls: [] });
@@ -174,10 +174,10 @@ export class MembershipChanges {
     const startedMs = clock.nowMs();
     const limitMs = this.#promotionWaitMs(caller);
     for (let waitedMs = 0; ; waitedMs = clock.nowMs() - startedMs) {
-      const verdict = decidePromotion(facts(), isStrict, waitedMs, limitMs);
-      if (verdict.kind === "not-leader") throw new KvError("notLeader");
-      if (verdict.kind === "refuse") throw toChangeError(verdict.refusal);
-      if (verdict.kind === "promote") return await this.proposePromotion(id, check, caller);
+      const decision = decidePromotion(facts(), isStrict, waitedMs, limitMs);
+      if (decision.kind === "not-leader") throw new KvError("notLeader");
+      if (decision.kind === "refuse") throw toChangeError(decision.refusal);
+      if (decision.kind === "promote") return await this.proposePromotion(id, check, caller);
       await this.#parts.queue.pause(20, caller);
     }
   }

@@ -17,7 +17,7 @@ export async function promoteAtLeader(
   caller: ChangeCaller,
   promoteHere: () => Promise<void>,
 ): Promise<void> {
-  const { clock, directory, storage } = context;
+  const { clock, peerRpc, storage } = context;
   const deadlineMs = clock.nowMs() + context.requestTimeoutMs;
   const wasLearner = context.membership.get(id)?.isLearner === true;
   for (let isInDoubt = false; ; await queue.pause(100, caller)) {
@@ -34,7 +34,7 @@ export async function promoteAtLeader(
       if (storage.stateMachine.auth.isEnabled && caller.token === undefined) throw new KvError("notLeader");
       const wasPending = isPendingVoter(storage.stateMachine, id);
       const leftMs = Math.max(1, deadlineMs - clock.nowMs());
-      const request = directory.promote(leader.peerUrls, id, leftMs, caller.token);
+      const request = peerRpc.promote(leader.peerUrls, id, leftMs, caller.token);
       const answer = await leadership.untilChange(request).catch((error: unknown) => {
         log.log("warn", "failed to forward a promotion to the leader", { error: String(error) });
       });

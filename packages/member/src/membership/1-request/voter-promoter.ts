@@ -1,5 +1,5 @@
 import { actionOf, isAddition, KvError } from "@quorate/api";
-import { hexId, type Job, type MemberId, noMember, RepeatFilter } from "@quorate/base";
+import { hexId, type Job, type MemberId, noMember, LogThrottle } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { isPendingVoter, runningOperation } from "@quorate/datadir";
 import type { MemberContext } from "../../context.ts";
@@ -17,7 +17,7 @@ export class VoterPromoter {
   readonly #readiness: Readiness;
   readonly #context: MemberContext;
   readonly #changes: MembershipChanges;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   /** For each pending voter, since when it is known here. */
   readonly #sinceMs: Map<MemberId, number> = new Map();
   readonly #job: Job<MemberId>;
@@ -25,7 +25,7 @@ export class VoterPromoter {
   constructor(context: MemberContext, changes: MembershipChanges, readiness: Readiness) {
     this.#context = context;
     this.#changes = changes;
-    this.#repeats = new RepeatFilter(() => context.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => context.clock.nowMs());
     this.#readiness = readiness;
     this.#job = context.serviceTasks.job();
   }
@@ -112,7 +112,7 @@ export class VoterPromoter {
   }
 
   #warn(member: MemberRecord, obstacle: string): void {
-    if (this.#context.serviceTasks.isStopped || !this.#repeats.passes(`${member.id} ${obstacle}`)) return;
+    if (this.#context.serviceTasks.isStopped || !this.#logThrottle.passes(`${member.id} ${obstacle}`)) return;
     const remove = memberCommand(viewOf(this.#context), "remove", member);
     this.#context.logger.log("warn", "an added member has no vote yet", {
       "member-id": hexId(member.id),

@@ -25,7 +25,10 @@ export interface Addition {
   readonly obstacle?: ChangeRefusal;
 }
 
-type Verdict = Addition | { readonly kind: "wait" } | { readonly kind: "refuse"; readonly refusal: ChangeRefusal };
+type AdditionDecision =
+  | Addition
+  | { readonly kind: "wait" }
+  | { readonly kind: "refuse"; readonly refusal: ChangeRefusal };
 
 export function additionFacts(context: MemberContext, peerUrls: readonly string[]): AdditionFacts {
   const view = viewOf(context);
@@ -34,14 +37,14 @@ export function additionFacts(context: MemberContext, peerUrls: readonly string[
 }
 
 /**
- * Decides an addition. After the verdict `wait`, the caller catches up with the cluster and calls once more, because a
+ * Decides an addition. After the decision `wait`, the caller catches up with the cluster and calls once more, because a
  * learner slot may be about to become free.
  */
-export function decideAddition(wanted: Addition["role"], facts: AdditionFacts, hasWaited: boolean): Verdict {
+export function decideAddition(wanted: Addition["role"], facts: AdditionFacts, hasWaited: boolean): AdditionDecision {
   const { view, options, isUrlTaken, slot, obstacle } = facts;
   const add = (role: Addition["role"]): Addition => ({ kind: "add", role, isStrict: options.strictReconfigCheck });
-  const refuse = (refusal?: ChangeRefusal): Verdict | undefined => refusal && { kind: "refuse", refusal };
-  const check = (role: Addition["role"]): Verdict | undefined => refuse(checkAddition(view, add(role)));
+  const refuse = (refusal?: ChangeRefusal): AdditionDecision | undefined => refusal && { kind: "refuse", refusal };
+  const check = (role: Addition["role"]): AdditionDecision | undefined => refuse(checkAddition(view, add(role)));
 
   // Only a running machine asks for these two roles. It may join while a voter is missing.
   if (wanted === "spare") return { ...add(wanted), isStrict: false };

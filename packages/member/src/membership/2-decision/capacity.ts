@@ -60,7 +60,7 @@ export function learnerSlotOf(context: MemberContext, leaving: MemberId = noMemb
  */
 export function allKnowSpares(context: MemberContext): boolean {
   const isKnown = ({ id, clientUrls }: MemberRecord): boolean =>
-    clientUrls.length > 0 || context.identity.peer(id).standing !== "unknown";
+    clientUrls.length > 0 || context.identity.peer(id).trust !== "unknown";
   return context.membership.list().every((member) => !isKnown(member) || supports(context, member.id, "spares"));
 }
 

@@ -22,7 +22,7 @@ export interface PromotionFacts {
   readonly whyNotReady: string | undefined;
 }
 
-type PromotionVerdict =
+type PromotionDecision =
   | { readonly kind: "promote" | "wait" | "not-leader" }
   | { readonly kind: "refuse"; readonly refusal: ChangeRefusal };
 
@@ -34,13 +34,13 @@ export function promotionFacts(context: MemberContext, readiness: Readiness, id:
   return { id, view, isLeader, progress: context.node.status().progress, healthyVoters, whyNotReady };
 }
 
-/** @param waitedMs 0 for a new request. After the verdict `wait`, ask again. */
+/** @param waitedMs 0 for a new request. After the decision `wait`, ask again. */
 export function decidePromotion(
   facts: PromotionFacts,
   isStrict: boolean,
   waitedMs: number,
   limitMs: number = promotionWaitMs,
-): PromotionVerdict {
+): PromotionDecision {
   if (!facts.isLeader) return { kind: "not-leader" };
   if (waitedMs === 0) {
     const refusal = checkProgress(facts) ?? (isStrict ? checkPromote(facts.view, facts.id) : undefined);

@@ -52,7 +52,7 @@ export function viewOf(context: MemberContext, nowMs: number = context.clock.now
     members,
     pending: members.map(({ id }) => id).filter((id) => isPendingVoter(storage.stateMachine, id)),
     spares: members.map(({ id }) => id).filter((id) => isSpare(storage.stateMachine, id)),
-    fenced: members.map(({ id }) => id).filter((id) => identity.peer(id).standing === "fenced"),
+    fenced: members.map(({ id }) => id).filter((id) => identity.peer(id).trust === "fenced"),
     endpoint: options.advertiseClientUrls[0],
     learnersMax: options.learnersMax,
     nowMs,

@@ -11,7 +11,7 @@ import { memberCommand, idsOf, label, type ChangeRefusal, urlsText } from "../ad
 import { urlHolder } from "./change-refusals.ts";
 import { viewOf, voters } from "./reconfiguration.ts";
 
-export type UpdateVerdict =
+export type UpdateDecision =
   /** The member answers at its new URLs. That never weakens the cluster, and may be the first step of a repair. */
   | { readonly kind: "answers" }
   /** The update is safe as long as the members have this checksum. */
@@ -58,7 +58,7 @@ export async function silentVoters(
     id === localId ? peerUrls.join() !== options.advertisePeerUrls.join() : link.activeSince(id) > 0,
   );
   const answers = await Promise.all(
-    asked.map(({ id, peerUrls }) => probe(context, id, peerUrls, context.machines.whileClientWaits(deadlineMs))),
+    asked.map(({ id, peerUrls }) => probe(context, id, peerUrls, context.rpc.whileClientWaits(deadlineMs))),
   );
   return {
     ids: asked.flatMap(({ id }, at) => (answers[at]?.answers === true ? [] : id)),
@@ -79,16 +79,16 @@ export async function judgeUpdate(
   id: MemberId,
   peerUrls: readonly string[],
   deadlineMs: number | undefined,
-): Promise<UpdateVerdict> {
+): Promise<UpdateDecision> {
   const members = context.membership.list();
   const judgedFor = checksumOf(members);
   const current = context.membership.get(id);
   // The members refuse an unknown ID and a taken URL when they apply the entry.
   if (current === undefined || urlHolder(members, peerUrls, id) !== undefined) return { kind: "tolerable", judgedFor };
   const silenceOf = async (member: MemberRecord): Promise<Silent[]> => {
-    const answer = await probe(context, member.id, member.peerUrls, context.machines.whileClientWaits(deadlineMs));
+    const answer = await probe(context, member.id, member.peerUrls, context.rpc.whileClientWaits(deadlineMs));
     if (!answer.answers) return [{ member, why: answer.why }];
-    const isFenced = answer.handshake?.fence !== undefined || context.identity.peer(member.id).standing === "fenced";
+    const isFenced = answer.handshake?.fence !== undefined || context.identity.peer(member.id).trust === "fenced";
     return isFenced && member.id !== id ? [{ member, why: "it is fenced" }] : [];
   };
   const others = current.isLearner ? [] : voters(members).filter((member) => member.id !== id);

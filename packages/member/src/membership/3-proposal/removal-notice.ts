@@ -13,9 +13,9 @@ export const drainLimitMs = ({ electionMs }: Pick<MemberOptions, "electionMs">):
  * member may be dead or silent, or run etcd.
  */
 export async function announceRemoval(context: MemberContext, id: MemberId): Promise<void> {
-  const { clusterId, link, localId, machines, membership, options } = context;
+  const { clusterId, link, localId, rpc, membership, options } = context;
   if (id === localId) return await context.drainClients();
   const member = membership.get(id);
   if (member === undefined || link.activeSince(id) === 0) return;
-  await machines.ask(member.peerUrls, "leave", { clusterId, id }, { onceMs: drainLimitMs(options) });
+  await rpc.call(member.peerUrls, "leave", { clusterId, id }, { onceMs: drainLimitMs(options) });
 }

@@ -30,11 +30,11 @@ export class PeerUpdater {
   start(remotes: readonly RemoteMember[]): void {
     for (const { id, peerUrls } of remotes) this.#addPeer(id, peerUrls);
     this.#addPeers();
-    this.#context.left.onFreed = () => this.#addPeers();
+    this.#context.cloneGuard.onFreed = () => this.#addPeers();
   }
 
   #addPeer(id: MemberId, urls: readonly string[]): void {
-    if (this.#context.left.bars(urls)) return;
+    if (this.#context.cloneGuard.blocks(urls)) return;
     if (!this.#peers.has(id)) this.#peers.set(id, urls);
     this.#context.link.addPeer(id, urls);
   }
@@ -59,7 +59,7 @@ export class PeerUpdater {
     if (member === undefined) return;
     const wanted = urls ?? member.peerUrls;
     if (!this.#peers.has(id)) return this.#addPeer(id, wanted);
-    if (this.#context.left.bars(wanted)) return;
+    if (this.#context.cloneGuard.blocks(wanted)) return;
     this.#peers.set(id, wanted);
     this.#context.link.updatePeer(id, wanted);
   }

@@ -106,7 +106,7 @@ export class SelfRemoval {
   }
 
   async #listAt(urls: readonly string[]): Promise<readonly RemoteMember[] | undefined> {
-    const result = await this.#context.machines.members(urls);
+    const result = await this.#context.rpc.members(urls);
     if (result.kind !== "answer") return undefined;
     const { clusterId, members } = result.value;
     return clusterId === this.#context.clusterId && members.length > 0 ? members : undefined;

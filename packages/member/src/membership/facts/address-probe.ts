@@ -1,4 +1,4 @@
-import { hexId, type MemberId, type Unanswered, type Wait, whyUnanswered } from "@quorate/base";
+import { hexId, type MemberId, type RpcFailure, type RpcTimeout, rpcFailureText } from "@quorate/base";
 import type { Handshake } from "../../peer-rpc/handshake.ts";
 import type { MemberContext } from "../../context.ts";
 import { knownDisk } from "../../identity/handshake/own-handshake.ts";
@@ -11,8 +11,8 @@ export type Probe =
 
 const shownErrorMax = 120;
 
-function unanswered(result: Unanswered): Probe {
-  return { answers: false, why: whyUnanswered(result).slice(0, shownErrorMax), isOther: false };
+function unanswered(result: RpcFailure): Probe {
+  return { answers: false, why: rpcFailureText(result).slice(0, shownErrorMax), isOther: false };
 }
 
 /** Asks the process at `urls` over a new connection whether it is the member `id` of this cluster, with its known disk. */
@@ -20,22 +20,22 @@ export async function probe(
   context: MemberContext,
   id: MemberId,
   urls: readonly string[],
-  wait?: Wait,
+  wait?: RpcTimeout,
 ): Promise<Probe> {
-  const { clusterId, identity, machines } = context;
+  const { clusterId, identity, rpc } = context;
   const other = (why: string): Probe => ({ answers: false, why, isOther: true });
-  const greeting = await identity.greet(urls, wait);
-  switch (greeting.kind) {
+  const result = await identity.exchangeHandshakes(urls, wait);
+  switch (result.kind) {
     case "closed":
     case "unknown":
-      return unanswered(greeting);
-    case "foreign": {
-      const result = await machines.runsAs(urls, { clusterId, memberId: id }, wait);
+      return unanswered(result);
+    case "unimplemented": {
+      const result = await rpc.runsAs(urls, { clusterId, memberId: id }, wait);
       if (result.kind !== "answer") return unanswered(result);
       return result.value ? { answers: true, handshake: undefined } : other("another server answers there");
     }
     case "handshake": {
-      const { handshake } = greeting;
+      const { handshake } = result;
       if (handshake.clusterId !== clusterId) return other(`the cluster ${hexId(handshake.clusterId)} answers there`);
       if (handshake.id !== id) return other(`member ${label(handshake)} answers there`);
       const disk = knownDisk(context, id) ?? handshake.disk;

@@ -5,14 +5,14 @@ const ready: ReadyEvidence = {
   isStarted: true,
   connectedMs: 200,
   reconnections: 0,
-  standing: "trusted",
+  trust: "trusted",
   lagEntries: 5000,
   lagMs: 1000,
 };
 
 test.each<[string, Partial<ReadyEvidence>, string | undefined]>([
   ["is at each limit", {}, undefined],
-  ["runs etcd", { standing: "foreign" }, undefined],
+  ["runs etcd", { trust: "etcd" }, undefined],
   ["never connected", { isStarted: false, connectedMs: undefined }, "has not started"],
   ["times out", { isStarted: false, connectedMs: undefined, dialError: "timeout" }, "cannot be reached (timeout)"],
   ["has connected after a timeout", { dialError: "timeout" }, undefined],
@@ -23,8 +23,8 @@ test.each<[string, Partial<ReadyEvidence>, string | undefined]>([
   ["has lasted five seconds after many crashes", { connectedMs: 5000, reconnections: 1000 }, undefined],
   ["lacks many entries", { lagEntries: 5001 }, "is catching up"],
   ["lacks one old entry", { lagEntries: 1, lagMs: 1001 }, "is catching up"],
-  ["has an unknown disk", { standing: "unknown" }, "has not shown the identity of its disk"],
-  ["has another disk", { standing: "fenced" }, "is fenced"],
+  ["has an unknown disk", { trust: "unknown" }, "has not shown the identity of its disk"],
+  ["has another disk", { trust: "fenced" }, "is fenced"],
 ])("the readiness of a member that %s", (_title, evidence, reason) => {
   expect(whyNotPromotable({ ...ready, ...evidence }, { heartbeatMs: 100, electionMs: 1000 })?.text).toBe(reason);
 });

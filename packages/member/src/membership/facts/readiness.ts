@@ -19,8 +19,8 @@ export interface ReadyEvidence {
   readonly dialError?: string | undefined;
   /** How often the member has reconnected. */
   readonly reconnections: number;
-  /** `foreign`: etcd, whose disk has no identity. */
-  readonly standing: "unknown" | "foreign" | "trusted" | "fenced";
+  /** The disk of etcd has no identity. */
+  readonly trust: "unknown" | "etcd" | "trusted" | "fenced";
   /** The number of committed entries that the member has not stored, or not applied. */
   readonly lagEntries: number;
   /** Time since the first of the lagging entries was committed. */
@@ -58,16 +58,16 @@ function lagging(transfer: Transfer | undefined): NotReady {
 
 /** Returns undefined if the member is ready. */
 export function whyNotPromotable(evidence: ReadyEvidence, timing: Timing): NotReady | undefined {
-  const { isStarted, connectedMs, dialError, reconnections, standing, lagEntries, lagMs } = evidence;
+  const { isStarted, connectedMs, dialError, reconnections, trust, lagEntries, lagMs } = evidence;
   const other = (text: string): NotReady => ({ kind: "other", text });
-  if (standing === "fenced") return other("is fenced");
+  if (trust === "fenced") return other("is fenced");
   if (connectedMs === undefined && dialError !== undefined) return other(`cannot be reached (${dialError})`);
   if (connectedMs === undefined)
     return isStarted ? other("is not connected") : { kind: "unstarted", text: "has not started" };
   if (lagEntries > lagEntriesMax || lagMs > lagMsMax(timing)) return lagging(evidence.transfer);
   if (!isStarted) return other("is still starting");
   if (connectedMs < stableMs(reconnections, timing)) return other("has no stable connection yet");
-  return standing === "unknown" ? other("has not shown the identity of its disk") : undefined;
+  return trust === "unknown" ? other("has not shown the identity of its disk") : undefined;
 }
 
 /** Collects the evidence while this member is the leader. */
@@ -111,7 +111,7 @@ export class Readiness {
       connectedMs: sinceMs === 0 ? undefined : clock.nowMs() - sinceMs,
       dialError: link.dialError?.(id),
       reconnections: this.#connections.get(id)?.earlier ?? 0,
-      standing: id === localId ? "trusted" : identity.peer(id).standing,
+      trust: id === localId ? "trusted" : identity.peer(id).trust,
       lagEntries: Math.max(0, node.commit - reached),
       lagMs: this.#lagMs(reached),
       transfer: this.#transferTo(id),

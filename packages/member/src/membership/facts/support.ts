@@ -6,8 +6,8 @@ import type { MemberContext } from "../../context.ts";
 /** Tells whether a member has proved a feature. The proof lasts while it is down, and ends if it returns without it. */
 export function supports(context: MemberContext, id: MemberId, feature: Feature): boolean {
   if (id === context.localId) return true;
-  const { standing, handshake } = context.identity.peer(id);
-  if (standing === "foreign") return false;
+  const { trust, handshake } = context.identity.peer(id);
+  if (trust === "etcd") return false;
   // A member that has not published yet proves the features of joint entries with its handshake.
   const isJoint = feature === "operations" || feature === "extra-voters" || feature === "spares";
   if (isJoint && handshake !== undefined) return handshake.features.includes(feature);
@@ -19,6 +19,6 @@ export function supports(context: MemberContext, id: MemberId, feature: Feature)
  * before it receives a joint entry.
  */
 export function lacks(context: MemberContext, { id, name }: { id: MemberId; name: string }, feature: Feature): boolean {
-  const provesLater = name === "" && context.identity.peer(id).standing === "unknown";
+  const provesLater = name === "" && context.identity.peer(id).trust === "unknown";
   return !provesLater && !supports(context, id, feature);
 }

@@ -15,7 +15,7 @@ import {
   goQuoteBytes,
   type Logger,
   RateLimit,
-  RepeatFilter,
+  LogThrottle,
   type UnaryCall,
   utf8Decode,
   utf8Encode,
@@ -101,7 +101,7 @@ export class AccessRefusals {
   readonly #member: Member;
   readonly #logger: Logger;
   readonly #observers: AccessObservers;
-  readonly #repeats: RepeatFilter;
+  readonly #logThrottle: LogThrottle;
   readonly #rates: Map<string, Rates> = new Map();
 
   constructor(member: Member, logger: Logger, observers: AccessObservers) {
@@ -109,7 +109,7 @@ export class AccessRefusals {
     this.#member = member;
     this.#logger = logger;
     this.#observers = observers;
-    this.#repeats = new RepeatFilter(() => member.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => member.clock.nowMs());
   }
 
   /** Ignores other refusals. An expired token is routine. @returns what the client may know. */
@@ -148,7 +148,7 @@ export class AccessRefusals {
     });
     const rates = this.#ratesOf(client);
     // The service logs a wrong password itself.
-    if (error.code !== "authFailed" && rates.log.passes() && this.#repeats.passes(`${client} ${cause}`)) {
+    if (error.code !== "authFailed" && rates.log.passes() && this.#logThrottle.passes(`${client} ${cause}`)) {
       const text = utf8Decode(key.subarray(0, shownBytesMax));
       const fields = { ...(key.length > 0 && { key: text }), ...(missing && { permission: missing.access }) };
       this.#logger.log("warn", "refused a request", { ...clientFields(peer, username), method, ...fields, cause });

@@ -3,7 +3,7 @@ import { AlarmType, ctlAdvice, type Explained, isMissing } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import { corruptionAdvice } from "../../background-jobs/corruption-check.ts";
-import { adviceHere, endpointsOf, nameOf, presentVoters, type View } from "./members.ts";
+import { adviceHere, endpointsOf, nameOf, presentVoters, type RefusalContext } from "./members.ts";
 
 /** Clients can raise a thousand alarms. */
 const shownAlarmsMax = 7;
@@ -20,7 +20,7 @@ function alarmed({ stateMachine }: Member, type: number): MemberId[] {
 const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 
 /** Returns the steps that free space. Each member has its own file, so all of them are defragmented. */
-function freeingSteps(view: View): string[] {
+function freeingSteps(view: RefusalContext): string[] {
   const { member } = view;
   const { store } = member.stateMachine;
   const compact = adviceHere(member, ...patiently, "compaction", "--physical", String(store.revision));
@@ -41,7 +41,7 @@ function freeingSteps(view: View): string[] {
 }
 
 /** Explains `noSpace`. */
-export function explainQuota(view: View): Explained {
+export function explainQuota(view: RefusalContext): Explained {
   const { member } = view;
   const { quotaBytes, requestBytesMax } = member.options;
   const { backend } = member.storage;
@@ -71,7 +71,7 @@ export function explainQuota(view: View): Explained {
 }
 
 /** Explains `corrupt`. The member with other data may hold the only copy of a write, so its directory is kept. */
-export function explainCorruption(view: View): Explained {
+export function explainCorruption(view: RefusalContext): Explained {
   const { member } = view;
   const ids = alarmed(member, AlarmType.CORRUPT);
   const names = ids.filter((id) => id !== noMember).map((id) => nameOf(member, id));

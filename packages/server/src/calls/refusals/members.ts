@@ -4,7 +4,7 @@ import type { MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 
 /** This member, and the health of all members as it sees them. */
-export interface View {
+export interface RefusalContext {
   readonly member: Member;
   readonly rows: readonly MemberHealth[];
 }
@@ -18,7 +18,7 @@ export function endpointsOf(members: readonly { readonly clientUrls: readonly st
   return members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
 }
 
-export function presentVoters({ rows }: View): MemberHealth[] {
+export function presentVoters({ rows }: RefusalContext): MemberHealth[] {
   return rows.filter((row) => row.role === "voter" && !isMissing(row));
 }
 

@@ -21,7 +21,7 @@ import {
   errorText,
   type FailDetails,
   type Logger,
-  RepeatFilter,
+  LogThrottle,
   type UnaryCall,
 } from "@quorate/base";
 import { methods, ofUnknownOutcome } from "@quorate/calls";
@@ -32,7 +32,7 @@ import type { StatusMonitor } from "../../status/monitor.ts";
 import { RedirectError } from "../redirect-rules.ts";
 import { type AccessObservers, AccessRefusals } from "./access.ts";
 import { explainCorruption, explainQuota } from "./active-alarms.ts";
-import type { View } from "./members.ts";
+import type { RefusalContext } from "./members.ts";
 import { explainRevision, type RefusedRequest } from "./revisions.ts";
 import { explainLearner, explainNotLeader, explainTransfer, explainTransferee } from "./roles.ts";
 
@@ -83,8 +83,8 @@ export class Refusals {
   readonly #status: Pick<StatusMonitor, "latest" | "isConnected">;
   readonly #logger: Logger;
   readonly access: AccessRefusals;
-  readonly #repeats: RepeatFilter;
-  #last: (View & { readonly atMs: number; readonly noQuorum: ReturnType<typeof explainQuorum> }) | undefined;
+  readonly #logThrottle: LogThrottle;
+  #last: (RefusalContext & { readonly atMs: number; readonly noQuorum: ReturnType<typeof explainQuorum> }) | undefined;
 
   constructor(
     member: Member,
@@ -96,7 +96,7 @@ export class Refusals {
     this.#member = member;
     this.#status = status;
     this.#logger = logger;
-    this.#repeats = new RepeatFilter(() => member.clock.nowMs());
+    this.#logThrottle = new LogThrottle(() => member.clock.nowMs());
   }
 
   /** Ends a call if its error is an expected one. @returns false for any other error. */
@@ -169,7 +169,7 @@ export class Refusals {
     }
   }
 
-  #view(): View & { readonly noQuorum: ReturnType<typeof explainQuorum> } {
+  #view(): RefusalContext & { readonly noQuorum: ReturnType<typeof explainQuorum> } {
     const member = this.#member;
     const atMs = member.clock.nowMs();
     if (this.#last !== undefined && atMs - this.#last.atMs < viewMs) return this.#last;
@@ -191,7 +191,7 @@ export class Refusals {
     const { noQuorum } = this.#view();
     if (noQuorum === undefined) return undefined;
     const { explanation, details } = noQuorum;
-    if (this.#repeats.passes(`${details?.["missingIds"]} ${details?.["fencedIds"]}`)) {
+    if (this.#logThrottle.passes(`${details?.["missingIds"]} ${details?.["fencedIds"]}`)) {
       this.#logger.log("warn", "requests fail, because members are missing", { advice: explanation });
     }
     return { ...noQuorum, explanation: explanation + addition };

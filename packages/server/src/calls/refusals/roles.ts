@@ -11,7 +11,7 @@ import {
 } from "@quorate/api";
 import { hexId, type MemberId, noMember } from "@quorate/base";
 import type { Member } from "@quorate/member";
-import { adviceHere, endpointsOf, nameOf, presentVoters, type View } from "./members.ts";
+import { adviceHere, endpointsOf, nameOf, presentVoters, type RefusalContext } from "./members.ts";
 import type { RefusedRequest } from "./revisions.ts";
 
 function targetOf({ path, message }: RefusedRequest): MemberId | undefined {
@@ -41,7 +41,7 @@ export function explainNotLeader(member: Member, request: RefusedRequest): Expla
 }
 
 /** Advises another voter as the new leader. */
-function otherTarget(view: View): string {
+function otherTarget(view: RefusalContext): string {
   const { member } = view;
   const other = presentVoters(view).find(({ id }) => id !== member.id);
   if (other === undefined) return "No other voter can take over now.";
@@ -49,7 +49,7 @@ function otherTarget(view: View): string {
 }
 
 /** Explains `badLeaderTransferee`. */
-export function explainTransferee(view: View, request: RefusedRequest): Explained {
+export function explainTransferee(view: RefusalContext, request: RefusedRequest): Explained {
   const { member } = view;
   const target = targetOf(request) ?? noMember;
   const promote = adviceHere(member, "member", "promote", hexId(target));
@@ -61,7 +61,7 @@ export function explainTransferee(view: View, request: RefusedRequest): Explaine
 }
 
 /** Explains a transfer of the leadership to a member that is missing. Undefined for all other requests. */
-export function explainTransfer(view: View, request: RefusedRequest): Explained | undefined {
+export function explainTransfer(view: RefusalContext, request: RefusedRequest): Explained | undefined {
   const target = targetOf(request);
   const absence = view.rows.find((row) => row.id === target && isMissing(row));
   if (absence === undefined) return undefined;
@@ -73,7 +73,7 @@ export function explainTransfer(view: View, request: RefusedRequest): Explained 
 }
 
 /** Explains `notSupportedForLearner`. */
-export function explainLearner(view: View): Explained {
+export function explainLearner(view: RefusalContext): Explained {
   const { member } = view;
   const endpoints = endpointsOf(presentVoters(view));
   const promote = ctlAdvice(endpoints, "member", "promote", hexId(member.id));

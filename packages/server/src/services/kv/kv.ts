@@ -14,7 +14,7 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from "@quorate/api";
-import { AbortError, type Answers, type Call, type Steps, type UnaryCall } from "@quorate/base";
+import { AbortError, type ResponseLimiter, type Call, type Steps, type UnaryCall } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { ReadWaiter } from "@quorate/member";
 import {
@@ -95,7 +95,7 @@ export class KvService {
   /** The calls that have needed a reservation. */
   readonly #budgets: WeakMap<Call, ResponseBudget> = new WeakMap();
 
-  constructor(context: CallContext, answers: Answers) {
+  constructor(context: CallContext, answers: ResponseLimiter) {
     this.#context = context;
     this.#slices = { headers: context.headers, scheduler: context.scheduler, answers };
     this.#large = new LargeCalls(

@@ -1,7 +1,7 @@
 import { encodeResponseHeader, KvError, type RangeRequest } from "@quorate/api";
 import {
   type AnswerReservation,
-  type Answers,
+  type ResponseLimiter,
   budgets,
   type Scheduler,
   TurnBudget,
@@ -21,7 +21,7 @@ const bytesPerLook = 256 * 1024;
 export interface SlicesContext {
   readonly headers: Headers;
   readonly scheduler: Scheduler;
-  readonly answers: Answers;
+  readonly answers: ResponseLimiter;
 }
 
 /** Receives the result of a sliced range. */
@@ -87,7 +87,7 @@ class SlicedRange {
   readonly #source: RangeSource;
   readonly #headers: Headers;
   readonly #scheduler: Scheduler;
-  readonly #answers: Answers;
+  readonly #answers: ResponseLimiter;
   readonly #reservation: AnswerReservation;
   readonly #end: SlicesEnd;
   /** Undefined before the first slice. */

@@ -1,4 +1,4 @@
-import type { AnswerReservation, Answers, Lane, UnaryCall } from "@quorate/base";
+import type { AnswerReservation, ResponseLimiter, Lane, UnaryCall } from "@quorate/base";
 
 /**
  * The memory for a response that is not built in slices. If the budget is full, a read drops its result, and runs again
@@ -9,7 +9,7 @@ export class ResponseBudget {
   #bytes = 0;
 
   /** @param resume called when a call that was not admitted has its memory. It may be cancelled by then. */
-  constructor({ peer }: UnaryCall, answers: Answers, lane: Lane, resume: () => void) {
+  constructor({ peer }: UnaryCall, answers: ResponseLimiter, lane: Lane, resume: () => void) {
     this.#reservation = answers.open(() => lane.start(resume, peer), peer);
   }
 

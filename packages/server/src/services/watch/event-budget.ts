@@ -1,4 +1,4 @@
-import type { AnswerReservation, Answers, StreamCall } from "@quorate/base";
+import type { AnswerReservation, ResponseLimiter, StreamCall } from "@quorate/base";
 import type { EventBatch } from "@quorate/watch";
 
 /** Smaller batches never wait. A stream takes only a few of them while its client does not read. */
@@ -12,7 +12,7 @@ const smallBatchBytes = 16 * 1024;
  */
 export class EventBudget {
   readonly #stream: StreamCall;
-  readonly #answers: Answers;
+  readonly #answers: ResponseLimiter;
   readonly #resume: () => void;
   /** Defined from the refusal of a batch until the next batch. */
   #reservation: AnswerReservation | undefined;
@@ -20,7 +20,7 @@ export class EventBudget {
   isWaiting = false;
 
   /** @param resume called when the next batch will be admitted. */
-  constructor(stream: StreamCall, answers: Answers, resume: () => void) {
+  constructor(stream: StreamCall, answers: ResponseLimiter, resume: () => void) {
     this.#stream = stream;
     this.#answers = answers;
     this.#resume = resume;

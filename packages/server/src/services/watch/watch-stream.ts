@@ -8,7 +8,7 @@ import {
   watchDenialText,
 } from "@quorate/api";
 import {
-  type Answers,
+  type ResponseLimiter,
   budgets,
   bytesOfText,
   type CallPeer,
@@ -56,7 +56,7 @@ const refusals: Readonly<Record<WatchRefusal, string>> = {
 /** What all watch streams share. */
 interface SharedParts {
   readonly context: CallContext;
-  readonly answers: Answers;
+  readonly answers: ResponseLimiter;
   readonly headers: Headers;
   readonly encoded: EncodedHeaders;
   readonly random: Random;
@@ -118,7 +118,7 @@ export class ServerWatchStream implements WatchSink {
     parts.context.traffic.watchStreams.set(stream, this.#channel);
     stream.onDrain(() => this.#resume());
     this.#permittedAt = parts.context.access.version;
-    this.#unfollow = parts.context.access.follow(() => this.#review());
+    this.#unfollow = parts.context.access.follow(() => this.#reconcile());
   }
 
   // Requests
@@ -225,7 +225,7 @@ export class ServerWatchStream implements WatchSink {
 
   // Changes of users and roles
 
-  *#review(): Steps<void> {
+  *#reconcile(): Steps<void> {
     const { version } = this.#parts.context.access;
     for (const watcher of [...this.#channel.watchers]) {
       if (!watcher.isClosed) this.#keepsAccess(watcher);
@@ -272,7 +272,7 @@ export class ServerWatchStream implements WatchSink {
   /** Go's client must not get an ordinary cancel. `revokedAsCompacted` says why. */
   *#reportRevoked(error: KvError): Steps<void> {
     // Only a permitted watcher may keep the stream open.
-    yield* this.#review();
+    yield* this.#reconcile();
     const canResume = yield* this.prepareResume();
     if (this.#isClosed) return;
     if (canResume) return this.#interrupt(error);

@@ -1,5 +1,5 @@
 import { WatchMethods } from "@quorate/api";
-import type { Answers, Random } from "@quorate/base";
+import type { ResponseLimiter, Random } from "@quorate/base";
 import { failCall } from "@quorate/calls";
 import type { CallContext, ServiceRoutes } from "../../calls/context.ts";
 import { EncodedHeaders } from "../../calls/header.ts";
@@ -10,7 +10,7 @@ import { ServerWatchStream } from "./watch-stream.ts";
 export function registerWatch(
   routes: ServiceRoutes,
   context: CallContext,
-  { answers, random }: { readonly answers: Answers; readonly random: Random },
+  { answers, random }: { readonly answers: ResponseLimiter; readonly random: Random },
   options: WatchServiceOptions,
 ): void {
   const { headers, streams } = context;

@@ -1,0 +1,115 @@
+/**
+ * Finds the vote floor for a data directory that may be an older copy.
+ *
+ * A copy may have forgotten votes and acknowledgements. Suppose that m1 and m2 commit a write while m3 is down. Then m1
+ * stops, and m2 starts from an earlier image, with `--restored`. m3 returns and reports its log, which lacks the write
+ * too. If this one report ended the wait, m2 and m3 would elect a leader without the write.
+ *
+ * So the copy takes no part in Raft until it knows a floor that covers all its forgotten promises. There are two ways:
+ *
+ * - A leader answers a read index request of the copy. The copy answers no heartbeats, so a quorum without it has
+ *   confirmed that leader. Leaders that run etcd can do this too.
+ * - Enough voters have reported their terms and logs since the copy started. Of three voters, both others must report.
+ *
+ * The price is availability: m2 and m3 wait for m1, even if the copy was in fact complete.
+ *
+ * Two kinds of voters cannot report, and the copy does not wait for them. `own-fence.ts` finds both. A write that only
+ * the copy's original and such a voter had can then be lost.
+ *
+ * - *Excused:* a connected member of etcd, after three election timeouts. The copy then votes as a member of etcd
+ *   would. With `--restored`, no member is excused.
+ * - *Lost:* a voter whose machine has started without its data, if the other voters are a quorum.
+ */
+import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
+import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
+import type { Floor } from "@quorate/datadir";
+import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
+import { endsBefore } from "../handshake/divergence.ts";
+import { higherFloor, noFloor } from "./vote-floor.ts";
+
+export class FloorCollector {
+  readonly #localId: MemberId;
+  readonly #readContext: Uint8Array;
+  readonly #reports: Map<MemberId, Handshake> = new Map();
+
+  /** @param nonce distinguishes the read index response for this wait from those for earlier waits. */
+  constructor(localId: MemberId, nonce: bigint) {
+    this.#localId = localId;
+    // etcd expects eight bytes.
+    this.#readContext = new Uint8Array(8);
+    new DataView(this.#readContext.buffer).setBigUint64(0, nonce);
+  }
+
+  /** Returns a read index request for the sender of a message. Only a current leader can answer it. */
+  requestFor({ from }: Message): Message {
+    const request = newMessage(MessageType.readIndex, from, this.#localId, 0);
+    request.entries = [newEntry(EntryType.normal, 0, 0, this.#readContext)];
+    return request;
+  }
+
+  /** Returns the floor if `message` answers this request. A leader answers only after a commit in its own term. */
+  floorOf({ type, entries, term, index }: Message): Floor | undefined {
+    const isAnswer =
+      type === MessageType.readIndexResp && equalBytes(entries[0]?.data ?? emptyBytes, this.#readContext);
+    return isAnswer ? { term, log: { term, index } } : undefined;
+  }
+
+  /** Takes a handshake that was written after this member's start. */
+  onReport(handshake: Handshake): void {
+    this.#reports.set(handshake.id, handshake);
+  }
+
+  /**
+   * Returns the voters whose reports are missing. Empty if there are enough.
+   *
+   * @param excused members that cannot report, and count as if they had.
+   * @param lost members whose machine has shown that their data is gone. They are not awaited if the rest is a quorum.
+   */
+  awaited(own: Handshake, excused: ReadonlySet<MemberId>, lost: readonly MemberId[] = []): MemberId[] {
+    // The copy's own list of voters may be old too.
+    const handshakes = [own, ...this.#reports.values()];
+    const newest = handshakes.reduce((a, b) => (b.applied > a.applied ? b : a));
+    const longest = handshakes.reduce((a, b) => (endsBefore(endOf(a), endOf(b)) ? b : a));
+    const isJoint = newest.isJoint || longest.isJoint;
+    const lists = [newest.voters, longest.laterVoters];
+    const unneeded = (voters: readonly MemberId[]): ReadonlySet<MemberId> =>
+      voters.filter((id) => lost.includes(id)).length * 2 < voters.length ? new Set([...excused, ...lost]) : excused;
+    return [...new Set(lists.flatMap((voters) => this.#missing(voters, unneeded(voters), isJoint)))];
+  }
+
+  /**
+   * With an even number of voters, reports from half of them are enough, because each quorum contains one of them.
+   * Copies and empty directories do not count for that half. With an odd number, and in a joint configuration, all
+   * other voters must report.
+   * Otherwise an unreachable leader could complete a quorum with an acknowledgement that this member has forgotten.
+   * The wait also ends if a majority runs, because that majority elects a leader.
+   */
+  #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>, isJoint: boolean): MemberId[] {
+    const others = voters.filter((id) => id !== this.#localId);
+    const handshakes = others.flatMap((id) => this.#reports.get(id) ?? []);
+    const sure = handshakes.filter((handshake) => handshake.fence === undefined && !isEmpty(handshake));
+    if (!isJoint && voters.length % 2 === 0 && sure.length >= voters.length / 2) return [];
+    return others.filter((id) => !this.#reports.has(id) && !excused.has(id));
+  }
+
+  hasReported(id: MemberId): boolean {
+    return this.#reports.has(id);
+  }
+
+  /** Returns the floor that the reports give. Undefined while this member knows no voter at all. */
+  reportedFloor(own: Handshake): Floor | undefined {
+    const handshakes = [...this.#reports.values()];
+    if ([own, ...handshakes].every(({ voters }) => voters.length === 0)) return undefined;
+    const voters = new Set(
+      [own, ...handshakes].flatMap((handshake) => [...handshake.voters, ...handshake.laterVoters]),
+    );
+    // A learner cannot be elected, so only its committed entries may be required.
+    const floors = handshakes.map(({ id, term, reach, commit, commitTerm }) => ({
+      term,
+      log: voters.has(id) ? reach : { term: commitTerm, index: commit },
+    }));
+    return floors.reduce(higherFloor, noFloor);
+  }
+}
+
+const endOf = ({ lastTerm, lastIndex }: Handshake): Floor["log"] => ({ term: lastTerm, index: lastIndex });
