@@ -6,7 +6,7 @@ export function rethrowBug(cause: unknown): void {
 }
 
 /** Throws `cause` where nothing catches it. */
-export function endProcess(cause: unknown): void {
+export function throwUncaught(cause: unknown): void {
   process.nextTick(() => {
     throw cause instanceof Error ? cause : new Error(String(cause));
   });
@@ -14,5 +14,5 @@ export function endProcess(cause: unknown): void {
 
 /** Runs `work` without waiting for it. It must handle all expected errors. Any other error ends the process. */
 export function inBackground(work: Promise<void>): void {
-  work.catch(endProcess);
+  work.catch(throwUncaught);
 }

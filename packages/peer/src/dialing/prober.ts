@@ -1,5 +1,5 @@
 import { hexId, LogThrottle, TaskGroup, errorText } from "@quorate/base";
-import { endProcess } from "../bugs.ts";
+import { throwUncaught } from "../bugs.ts";
 import type { PeerContext } from "../context.ts";
 
 /** A larger difference between the clocks is logged. */
@@ -24,7 +24,7 @@ export class Prober {
 
   constructor(peer: PeerContext) {
     this.#peer = peer;
-    this.#tasks = new TaskGroup(peer.clock, endProcess);
+    this.#tasks = new TaskGroup(peer.clock, throwUncaught);
     this.#logThrottle = new LogThrottle(() => peer.clock.nowMs());
   }
 
