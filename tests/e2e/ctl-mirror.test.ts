@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { decodeKeyValue } from "@quorate/api";
-import { type Client, prefixEnd } from "@quorate/client";
+import { Client, prefixEnd } from "@quorate/client";
 import { afterEach, describe, expect, test } from "vitest";
 import { pause, realBinary, Scope, ServerCluster, type ServerMember, waitFor } from "../support/index.ts";
 import { clientOf, spawnCtl } from "./support/operations.ts";
@@ -104,11 +104,23 @@ for (const program of ["quorate", "etcd-3.6"]) {
 }
 
 test("make-mirror copies a value that needs 20 s on the link to the destination", async () => {
-  const [[from, source], [to, copy]] = await Promise.all([startOne("quorate"), startOne("quorate")]);
-  spawnCtl(scope, from.clientUrl, `make-mirror ${await slowLink(to, 20_000)} --prefix=a/`);
+  const [from, source] = await startOne("quorate");
+  const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1 });
+  const [to] = cluster.members;
+  // The mirror follows the advertised URL, and would otherwise leave the slow link.
+  const link = await slowLink(to, 20_000);
+  to.flags.push(`--advertise-client-urls=${link}`);
+  cluster.startAll();
+  await cluster.ready();
+  const copy = new Client({ endpoints: [to.clientUrl], followMembers: false });
+  scope.defer(() => copy.close());
+  // The first attempt misses this deadline, and the second one has twice as long.
+  spawnCtl(scope, from.clientUrl, `make-mirror ${link} --prefix=a/ --command-timeout=15s`);
+  const startedMs = performance.now();
   await source.txn({ success: [putOp("a/large", 400_000)] });
   await source.txn({ success: [putOp("a/small")] });
   await revisionWith(copy, 2);
+  expect(performance.now() - startedMs).toBeGreaterThan(19_000);
   await expectCopied(copy, "a/large", 400_000);
 }, 120_000);
 
