@@ -27,7 +27,7 @@ interface Mark extends RevisionSizes {
  */
 export class QuotaCompactor {
   readonly #context: MemberContext;
-  readonly #requests: Pick<Requests, "propose">;
+  readonly #requests: Pick<Requests, "whenProposed">;
   readonly #resource: SpaceResource;
   readonly #margin: number;
   readonly #logThrottle: LogThrottle;
@@ -36,7 +36,7 @@ export class QuotaCompactor {
   #rest: { readonly atMs: number; readonly revision: number; readonly inUseBytes: number } | undefined;
   #oldUpTo = 0;
 
-  constructor(context: MemberContext, requests: Pick<Requests, "propose">, resource: SpaceResource) {
+  constructor(context: MemberContext, requests: Pick<Requests, "whenProposed">, resource: SpaceResource) {
     this.#resource = resource;
     this.#margin = marginBytes(resource.bytesMax);
     this.#context = context;
@@ -71,7 +71,7 @@ export class QuotaCompactor {
     if (!this.#job.isDue() || !this.#isNeeded || this.#isResting()) return;
     this.#job.run(() =>
       this.#compact().catch((error: unknown) => {
-        // Without a quorum, the next run tries again.
+        // Without a quorum, or if a client has compacted first, the next run decides again.
         if (!(error instanceof KvError)) throw error;
       }),
     );
@@ -153,9 +153,7 @@ export class QuotaCompactor {
       return;
     }
     const body = encodeCompactionRequest({ revision: best.revision });
-    await new Promise((settle, fail) =>
-      this.#requests.propose(RequestKind.compaction, body, { settle, fail }, anonymous),
-    );
+    await this.#requests.whenProposed(RequestKind.compaction, body, anonymous);
     await storage.whenCompacted();
     this.#rest = undefined;
     logger.log("info", `compacted the oldest revisions, because ${shortage}`, {

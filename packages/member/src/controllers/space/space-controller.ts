@@ -33,7 +33,7 @@ const cooldownMs = { succeeded: 10_000, failed: 10 * 60_000 } as const;
 export class SpaceController {
   readonly #context: MemberContext;
   readonly #ports: Pick<MemberPorts, "disk" | "random">;
-  readonly #requests: Pick<Requests, "propose" | "whenProposed" | "whenLinearizable">;
+  readonly #requests: Pick<Requests, "whenProposed" | "whenLinearizable">;
   readonly #logThrottle: LogThrottle;
   readonly #compactors: readonly QuotaCompactor[];
   readonly #job: Job;
@@ -44,7 +44,7 @@ export class SpaceController {
   constructor(
     context: MemberContext,
     ports: Pick<MemberPorts, "disk" | "random">,
-    requests: Pick<Requests, "propose" | "whenProposed" | "whenLinearizable">,
+    requests: Pick<Requests, "whenProposed" | "whenLinearizable">,
   ) {
     this.#context = context;
     this.#ports = ports;

@@ -139,8 +139,9 @@ test("without --auto-defrag, files and alarm stay", async () => {
   expect(await after(5000)).toEqual({ full: 3, alarm: true });
 });
 
-async function compactingCluster(overrides = {}) {
+async function compactingCluster(overrides = {}, logger = undefined) {
   const cluster = await MemoryCluster.start(1, {
+    logger,
     overrides: { quotaBytes: mebibyte, bootstrapRows: [bootstrapRow], ...overrides },
   });
   const leader = cluster.leader();
@@ -162,6 +163,18 @@ test("near its quota, a cluster from quorate init compacts its oldest revisions 
     expect(store.revision - store.compactRevision).toBeGreaterThan(6);
   }
   expect(store.compactRevision).toBeGreaterThan(80);
+});
+
+test("a cluster near its quota does not log a compaction that was refused", async () => {
+  const lines = [];
+  const { write, store } = await compactingCluster({}, { log: (_level, message) => lines.push(message) });
+  const compactions = () => lines.filter((line) => line.startsWith("compacted the oldest")).length;
+  const refusal = vi.spyOn(store, "compact").mockReturnValue({ kind: "compacted", compactRevision: 1 });
+  while (refusal.mock.calls.length === 0 && store.revision < 60) await write(1, () => "k");
+  expect([refusal.mock.calls.length > 0, compactions()]).toEqual([true, 0]);
+  refusal.mockRestore();
+  await write(1, () => "k");
+  expect([compactions(), store.compactRevision > 1]).toEqual([1, true]);
 });
 
 test("an open snapshot does not make a cluster near its quota compact more of its history", async () => {
