@@ -6,9 +6,9 @@ export const quorateVersion = "0.11.0";
 /** The oldest release with which this one forms a cluster. */
 export const oldestPeerRelease = "0.10.0";
 
-/** @param release such as `0.9.0`. */
+/** Each handshake asks this, and the comparison is slow. @param release such as `0.9.0`. */
 export const isTooOld = (release: string): boolean =>
-  release.localeCompare(oldestPeerRelease, "en", { numeric: true }) < 0;
+  release !== quorateVersion && release.localeCompare(oldestPeerRelease, "en", { numeric: true }) < 0;
 
 /** The way out of a cluster with members that are too old. */
 export const upgradeAdvice: string =
