@@ -3,16 +3,18 @@
  * operator has seen the write, and has agreed to drop it.
  */
 import type { Member } from "@quorate/member";
-import type { RestorePorts } from "@quorate/datadir";
+import type { DiskNode } from "../disk/directory-tree.ts";
 import { check } from "../invariants/violation.ts";
 import { holds, type StoryMachine, valueFor } from "./machine.ts";
 import type { Site } from "./site.ts";
-import { paths, readFile, toolOn } from "./tools.ts";
+import { paths } from "./tools.ts";
 
-function hasBytes(tool: RestorePorts, path: string, bytes: Uint8Array): boolean {
-  const kind = tool.disk.info(path)?.kind;
-  if (kind === "directory") return tool.disk.list(path).some((name) => hasBytes(tool, `${path}/${name}`, bytes));
-  return kind !== undefined && readFile(tool, path).includes(Buffer.from(bytes));
+function hasBytes(node: DiskNode | undefined, bytes: Uint8Array): boolean {
+  if (node === undefined) return false;
+  if (node.kind === "directory") return [...node.seen.values()].some((child) => hasBytes(child, bytes));
+  const content = Buffer.alloc(node.pages.writtenSize);
+  node.pages.read(content, 0);
+  return content.includes(Buffer.from(bytes));
 }
 
 export class Ledger {
@@ -45,7 +47,7 @@ export class Ledger {
     for (const key of new Set(machines.flatMap((machine) => this.#owedBy(machine)))) {
       const exists =
         machines.some(({ member }) => member !== undefined && holds(member, key)) ||
-        machines.some((machine) => hasBytes(toolOn(this.#site, machine), paths.data, valueFor(key)));
+        machines.some(({ disk }) => hasBytes(disk.names.find(paths.data), valueFor(key)));
       check(exists, "destroyed", () => `no disk has the write ${key} any more`);
     }
   }
