@@ -149,7 +149,8 @@ async function executeByCommands(
     ? simulateRecover(site, { seedPeers })
     : simulateInit(site, { seedPeers, without: goneSeedPeers(site, seedPeers) }, backup));
   await site.settle();
-  for (const one of seedPeers) if (one.waiting?.reason.includes("add a member to --peers")) one.setSeedPeers(seedPeers);
+  for (const one of seedPeers)
+    if (/add (a member|one of those) to --peers/.test(one.waiting?.reason ?? "")) one.setSeedPeers(seedPeers);
   await site.until(() => seedPeers.every(({ isReady }) => isReady), rejoinMs);
 }
 

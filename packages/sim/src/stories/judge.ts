@@ -2,7 +2,7 @@
 import type { MemberId } from "@quorate/base";
 import { check } from "../invariants/violation.ts";
 import { Ledger } from "./ledger.ts";
-import { holds, type StoryMachine } from "./machine.ts";
+import { holds, type Past, type StoryMachine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
 interface Write {
@@ -11,6 +11,8 @@ interface Write {
   readonly conflictingKeys: readonly string[];
   /** Why a cluster may serve without it. */
   excuse: string | undefined;
+  /** Older copies have served without it, and no operator had chosen that. */
+  isRolledBack: boolean;
 }
 
 const namesOf = (machines: readonly StoryMachine[]): string => machines.map(({ name }) => name).join(", ");
@@ -27,6 +29,13 @@ const isLearnerForAll = ({ member: own }: StoryMachine, members: readonly StoryM
   members.every(
     ({ member }) => member?.stateMachine.membership.list().find(({ id }) => id === own?.id)?.isLearner === true,
   );
+
+const isOlderThan = ({ kind, leftOut }: Past, key: string): boolean =>
+  (kind === "copied" || kind === "rolled-back" || kind === "outdated") && !leftOut.includes(key);
+
+function leaveOut(machines: readonly StoryMachine[], keys: readonly string[]): void {
+  for (const machine of machines) machine.past = { ...machine.past, leftOut: union(machine.past.leftOut, keys) };
+}
 
 export class Judge {
   /** Whether a cluster has gone on without others that hold data, on purpose or within a documented limit. */
@@ -84,18 +93,20 @@ export class Judge {
     }
   }
 
-  /** Tells whether empty directories have bootstrapped a cluster while this machine was away with the data. */
+  /** Tells whether empty or older directories have gone on by accident while this machine was away with the data. */
   wasPassedOver({ past }: StoryMachine): boolean {
-    return this.#writes.some(({ key, excuse }) => excuse === bootstrappedEmpty && past.writes.includes(key));
+    return this.#writes.some(
+      ({ key, excuse, isRolledBack }) => (excuse === bootstrappedEmpty || isRolledBack) && past.writes.includes(key),
+    );
   }
 
   /** The operator drops the writes that none of these machines has. */
   onForced(survivors: readonly StoryMachine[]): void {
     this.hasForked = true;
-    this.excuse(
-      this.promised.filter((key) => !survivors.some(({ past }) => past.writes.includes(key))),
-      "a forced cluster",
-    );
+    const keys = this.#writes.map(({ key }) => key);
+    const dropped = keys.filter((key) => !survivors.some(({ past }) => past.writes.includes(key)));
+    this.excuse(dropped, "a forced cluster");
+    leaveOut(survivors, dropped);
   }
 
   /** `quorate init` may bootstrap one cluster, however often it runs at once, and only if no seed peer runs a member. */
@@ -129,7 +140,10 @@ export class Judge {
       for (const write of lacking)
         if (!write.conflictingKeys.some((conflictingKey) => holds(member, conflictingKey)))
           this.#onLoss(write, cluster);
-      this.#writes.push({ key, conflictingKeys: lacking.map((write) => write.key), excuse: undefined });
+      for (const write of lacking) write.isRolledBack ||= cluster.every(({ past }) => isOlderThan(past, write.key));
+      const conflictingKeys = lacking.map((write) => write.key);
+      leaveOut(cluster, conflictingKeys);
+      this.#writes.push({ key, conflictingKeys, excuse: undefined, isRolledBack: false });
       for (const other of clusters) {
         const haveMet = cluster.some((a) => other.some((b) => a.isUp && b.isUp && (a.calls(b) || b.calls(a))));
         check(!haveMet, "split", () => `${namesOf(cluster)} and ${namesOf(other)} have met, and both take writes`);
@@ -198,14 +212,20 @@ export class Judge {
     }
     this.#longest = clusters.length > 0 ? 0 : Math.max(this.#longest, ...machines.map(endOfLog));
     const isNew = ({ past }: StoryMachine): boolean => past.kind === "restored" || past.kind === "emptied";
-    for (const machine of clusters.filter((cluster) => cluster.every(isNew)).flat()) machine.outdateCopies();
+    const begun = clusters.filter((cluster) => cluster.every(isNew)).flat();
+    for (const machine of begun) machine.outdateCopies();
+    // A copy that has not taken part in the new timeline is of no use to it.
+    for (const machine of machines.filter(({ past }) => begun.length > 0 && past.kind === "copied"))
+      machine.past = { ...machine.past, kind: "outdated" };
     for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
   }
 
   /** Tells whether the cluster must serve without help: it has one timeline and all writes, and few disks are lost. */
   get isHarmless(): boolean {
+    // A new machine that has never served makes up for no lost disk.
+    const joined = this.#site.members.filter(({ past }) => past.kind !== "original" || past.servedWith.length > 0);
     // The copy of a member that was replaced since is a lost disk too.
-    const kinds = this.#site.members.map(({ past, downReason }) =>
+    const kinds = joined.map(({ past, downReason }) =>
       downReason === "removed" && past.kind === "copied" ? "emptied" : past.kind,
     );
     // A learner cannot be elected, so only a recovery brings back a write that no voter has.

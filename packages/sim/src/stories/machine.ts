@@ -14,6 +14,8 @@ export interface Past {
   readonly writes: readonly string[];
   /** The writes that it has held, also in files that were quarantined since. Only a step of the story takes them away. */
   readonly held: readonly string[];
+  /** The writes without which it was forced, or has served. */
+  readonly leftOut: readonly string[];
   /** The writes of the members that ran while a process on this directory could call them. */
   readonly heardOf: readonly string[];
   /** The machines that have served together with it. */
@@ -24,6 +26,7 @@ export const newPast = (kind: Past["kind"], writes: readonly string[] = []): Pas
   kind,
   writes,
   held: writes,
+  leftOut: [],
   heardOf: [],
   servedWith: [],
 });

@@ -169,7 +169,9 @@ class StoryRun {
     for (const machine of site.members) machine.turnOn();
     if (!isComplete) await this.#settleAndWrite();
     if (this.#serving.length === 0 && this.#judge.isHarmless) await this.#settleAndWrite();
-    const hasChosen = this.#serving.length === 0 && (await makeChoice(site, this.#judge));
+    // A machine with damaged files asks for `quorateutl doctor` before any recovery.
+    const needsDoctor = site.members.some(({ waiting }) => waiting?.reason.includes("Before you recover or restore"));
+    const hasChosen = this.#serving.length === 0 && !needsDoctor && (await makeChoice(site, this.#judge));
     if (hasChosen) await this.#settleAndWrite();
     if (this.#serving.length > 0) {
       if (site.line !== "start") return { kind: "served" };

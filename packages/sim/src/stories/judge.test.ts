@@ -1,0 +1,70 @@
+/** Each pair of tests has a story that the judge must accept, and a fault next to it that the judge must still find. */
+import { afterEach, expect, test, vi } from "vitest";
+import { runStory } from "./run-story.ts";
+import { actions } from "./steps.ts";
+import { parseStory } from "./story.ts";
+
+afterEach(() => vi.restoreAllMocks());
+
+/** Runs a story, and gives its ending or the broken rule. @param fault follows each step of `kind`, unknown to the judge. */
+async function endingOf(text, kind, fault) {
+  if (kind !== undefined) {
+    const step = actions[kind];
+    vi.spyOn(actions, kind).mockImplementation(async (context) => {
+      const isTaken = await step(context);
+      await fault(context);
+      return isTaken;
+    });
+  }
+  const ending = await runStory(parseStory(text));
+  return ending.rule ?? ending.kind;
+}
+
+function cutAllLinks({ site }) {
+  for (const machine of site.machines) site.setCutOff(machine, true);
+}
+
+test.each([
+  "grown start; rename m1 m2 m3; reimage m2 m3; misaddress m2; grow without m3; replace m1 without m2",
+  "one start; grow; wipe m1; replace m1",
+])("new machines that never join do not make up for the lost disks of '%s'", async (text) => {
+  expect(await endingOf(text)).toBe("advised");
+});
+
+test("a cluster that stalls with one lost disk of three is stuck, even next to a new machine", async () => {
+  expect(await endingOf("three start; wipe m1 without m2; grow without m2; wait", "wait", cutAllLinks)).toBe("stuck");
+});
+
+test("a copy from before a restore counts as a lost disk", async () => {
+  expect(await endingOf("three --rejoin; overwrite m3 copy-1 without m2; restore m1 m2; move m2")).toBe("advised");
+});
+
+test("a restored cluster that stalls with a copy of its own timeline is stuck", async () => {
+  expect(await endingOf("three --rejoin; restore m1 m2 m3; restart m1 m2 m3; put-back m3 copy-3 without m2; wait", "wait", cutAllLinks)).toBe(
+    "stuck",
+  );
+});
+
+test.each([
+  "grown --rejoin; force m1; roll-back m1 copy-0; boot m2",
+  "one --rejoin; grow; restore m1; force m1; put-back m1 copy-1; boot m2",
+])("an old member may stop a copy from before the forced start in '%s'", async (text) => {
+  expect(await endingOf(text)).toMatch(/served|advised/);
+});
+
+test.each([
+  "three --rejoin; wait without m1; force m1; put-back m1 copy-3; boot m2",
+  "three --rejoin; restore-alone m1; wait; put-back m1 copy-3; boot m2",
+])("an old member must not stop the copy of a chosen timeline in '%s'", async (text) => {
+  expect(await endingOf(text, "boot", ({ site }) => site.machine("m1").turnOff())).toBe("stray");
+});
+
+test("the operator examines damaged files before a choice, as their machines advise", async () => {
+  expect(await endingOf("standby start; split-removed m3; damage-database m1 m2 without m4")).toBe("advised");
+});
+
+test("a choice that evicts the damaged disks with the newest write leaves that write behind", async () => {
+  expect(await endingOf("standby start; split-removed m3; damage-database m1 m2 without m4; keep m4")).toBe(
+    "left-behind",
+  );
+});
