@@ -62,3 +62,8 @@ test("recover --keep stores one log for members with the same writes", () => {
     { spans: [{}, { to: 21 }] },
   ]);
 });
+
+test("the plan of recover --keep has the machines that wait with damaged files", () => {
+  const damaged = { kind: "waiting", name: "m2", condition: "damaged" };
+  expect(decideKeep("m4", [old(1), damaged, recovered()]).waiting).toEqual([damaged]);
+});

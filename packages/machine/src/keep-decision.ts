@@ -30,6 +30,8 @@ export interface KeepPlan {
   readonly dropped: readonly DroppedLog[];
   /** Undefined if the kept branch serves, and its revision has jumped past that of the other one. */
   readonly recovery: RecoveryPlan | undefined;
+  /** The machines that run no member. Damaged files there may hold writes of either branch, which nobody can list. */
+  readonly waiting: RecoveryPlan["waiting"];
 }
 
 export type KeepDecision =
@@ -151,6 +153,7 @@ export function decideKeep(wanted: string, reports: readonly ReportFromUrl[]): K
     leaving,
     dropped,
     unseen: unseen.filter(({ id }) => !best.members.some((one) => one.id === id)),
+    waiting: ofKind(reports, "waiting"),
   } as const;
   if (best.isConfirmed && dropped.every(({ revision }) => revision < best.compactRevision))
     return { ...plan, recovery: undefined };

@@ -6,6 +6,7 @@ import { confirm } from "../confirm.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
 import type { LifecycleContext } from "./context.ts";
+import { damageWarning } from "./damage-warning.ts";
 
 function outcomeOf(member: LeavingMember, choice: Choice): string {
   if (joinsByItself(member, choice))
@@ -51,13 +52,14 @@ function droppedLines(leaving: readonly LeavingMember[]): string[] {
 const linesText = (lines: readonly (string | false)[]): string =>
   lines.map((line) => (line === false ? "" : `${escapeControls(line)}\n`)).join("");
 
-function choiceText(choice: Choice, member: string): string {
-  const { leaving, divergentWrites, recovery } = choice;
+export function keepPlanText(choice: Choice, member: string): string {
+  const { leaving, divergentWrites, recovery, waiting } = choice;
   const table = columns([["NAME", "ID", "HOLDS", "PLAN"], ...rowsOf(choice).map((row) => row.map(escapeControls))]);
   const notes = linesText([
     divergentWrites !== undefined &&
       `Kept, only on the branch of ${member}: ${writesText(divergentWrites)}${keysText(divergentWrites)}`,
     ...droppedLines(leaving),
+    damageWarning(waiting),
     leaving.some((one) => one.divergentWrites?.access !== divergentWrites?.access) &&
       `Warning: the branches may differ in users, roles, passwords or auth enable. Only those of ${member} stay, so check them afterwards.`,
     leaving.length > 0 && "Leases that only the other branch has end too.",
@@ -79,7 +81,7 @@ export async function runKeep(c: LifecycleContext): Promise<void> {
     member,
     timeoutMs: c.options.number("timeout"),
     agree: async (choice, isRepeated) => {
-      c.io.out(`${isRepeated ? "\nThe branches have changed meanwhile. " : ""}${choiceText(choice, member)}`);
+      c.io.out(`${isRepeated ? "\nThe branches have changed meanwhile. " : ""}${keepPlanText(choice, member)}`);
       await confirm(c);
     },
   });

@@ -5,6 +5,7 @@ import { confirm } from "../confirm.ts";
 import { Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
 import type { Command } from "../tool.ts";
+import { damageWarning } from "./damage-warning.ts";
 import { runKeep } from "./keep.ts";
 import type { LifecycleContext } from "./context.ts";
 
@@ -31,13 +32,11 @@ function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPl
 function planText(plan: RecoveryPlan): string {
   const { kind, from, missing, waiting } = plan;
   const names = missing.map(({ name, id }) => name || hexId(id)).join(", ");
-  const damaged = waiting.filter(({ condition }) => condition === "damaged").map(({ name }) => name);
   const way = kind === "force" ? "forces a smaller cluster" : "trusts a copy, and removes nobody";
   const notes = [
     `Writes that ${from.handshake.name} lacks are lost. It has those up to revision ${from.handshake.revision} at least.`,
     "The revision jumps, so all watchers read again.",
-    damaged.length > 0 &&
-      `Warning: the damaged files of ${damaged.join(", ")} may hold later writes. \`quorateutl doctor DIR\` tells that. They are quarantined, not deleted.`,
+    damageWarning(waiting),
     missing.length > 0 &&
       `Warning: members that are only cut off go on writing until they meet this cluster. One branch then stops, and waits for your choice with --keep. Make sure that these do not run: ${names}. If you can start them with their data, do that instead.`,
   ].flatMap((line) => (line === false ? [] : `${escapeControls(line)}\n`));
