@@ -15,6 +15,7 @@ import { ProcessClock } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { SimProcess } from "../time/scheduler.ts";
 import type { Judge } from "./judge.ts";
+import { shownWrites } from "./ledger.ts";
 import type { StoryMachine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
@@ -100,9 +101,20 @@ export function simulateKeep(site: Site, judge: Judge, how: CommandRun, member: 
     site.note(
       `  keep ${member}: ${recovery === undefined ? "no jump" : "a jump"}, and the other branch has ${keys.join()}`,
     );
+    const survivors = site.machines.filter((one) => kept.some(({ url }) => url === one.url));
+    const isKept = (key: string): boolean => survivors.some(({ past }) => past.writes.includes(key));
+    const shown = leaving.flatMap(({ handshake, divergentWrites }) => {
+      const held = site.machines.find(({ url }) => handshake.peerUrls.includes(url))?.past.writes ?? [];
+      return divergentWrites === undefined
+        ? []
+        : shownWrites(
+            divergentWrites,
+            held.filter((key) => !isKept(key)),
+          );
+    });
     if (!isRepeated) await how.meanwhile?.();
-    judge.onAgreed(keys);
-    judge.onForced(site.machines.filter((one) => kept.some(({ url }) => url === one.url)));
+    judge.onAgreed(shown);
+    judge.onForced(survivors);
   };
   return run(site, how, (ports) => keepBranch(ports, { member, timeoutMs, agree }));
 }

@@ -1,5 +1,6 @@
 /** Each pair of tests has a story that the judge must accept, and a fault next to it that the judge must still find. */
 import { afterEach, expect, test, vi } from "vitest";
+import { shownWrites } from "./ledger.ts";
 import { runStory } from "./run-story.ts";
 import { actions } from "./steps.ts";
 import { parseStory } from "./story.ts";
@@ -40,9 +41,13 @@ test("a copy from before a restore counts as a lost disk", async () => {
 });
 
 test("a restored cluster that stalls with a copy of its own timeline is stuck", async () => {
-  expect(await endingOf("three --rejoin; restore m1 m2 m3; restart m1 m2 m3; put-back m3 copy-3 without m2; wait", "wait", cutAllLinks)).toBe(
-    "stuck",
-  );
+  expect(
+    await endingOf(
+      "three --rejoin; restore m1 m2 m3; restart m1 m2 m3; put-back m3 copy-3 without m2; wait",
+      "wait",
+      cutAllLinks,
+    ),
+  ).toBe("stuck");
 });
 
 test.each([
@@ -67,4 +72,17 @@ test("a choice that evicts the damaged disks with the newest write leaves that w
   expect(await endingOf("standby start; split-removed m3; damage-database m1 m2 without m4; keep m4")).toBe(
     "left-behind",
   );
+});
+
+test("an operator also agrees to the writes that a plan only counts", async () => {
+  const text = `three start; ${"wait; ".repeat(11)}init-from m2 m3; keep m2`;
+  expect(await endingOf(text)).toBe("served");
+});
+
+test.each([
+  [{ count: 3, keys: ["w1"], hasMoreKeys: true }, ["w1", "w2", "w3"]],
+  [{ count: 2, keys: ["w1"], hasMoreKeys: true }, ["w1", "w2"]],
+  [{ count: 3, keys: ["w1"], hasMoreKeys: false }, ["w1"]],
+])("of three writes, the plan %j shows only %j", (plan, expected) => {
+  expect(shownWrites(plan, ["w1", "w2", "w3"])).toEqual(expected);
 });

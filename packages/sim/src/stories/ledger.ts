@@ -2,7 +2,7 @@
  * Follows each acknowledged write from disk to disk. It shares no decision with the product, and has only one excuse: an
  * operator has seen the write, and has agreed to drop it.
  */
-import type { Member } from "@quorate/member";
+import type { DivergentWrites, Member } from "@quorate/member";
 import type { DiskNode } from "../disk/directory-tree.ts";
 import { check } from "../invariants/violation.ts";
 import { holds, type StoryMachine, valueFor } from "./machine.ts";
@@ -15,6 +15,15 @@ function hasBytes(node: DiskNode | undefined, bytes: Uint8Array): boolean {
   const content = Buffer.alloc(node.pages.writtenSize);
   node.pages.read(content, 0);
   return content.includes(Buffer.from(bytes));
+}
+
+/**
+ * Returns the writes that an operator has seen in a plan. A plan lists only the first keys of many, and counts the rest.
+ *
+ * @param divergent the writes that only the dropped member has, oldest first.
+ */
+export function shownWrites({ count, keys, hasMoreKeys }: DivergentWrites, divergent: readonly string[]): string[] {
+  return [...new Set([...keys, ...(hasMoreKeys ? divergent.slice(0, count) : [])])];
 }
 
 export class Ledger {
