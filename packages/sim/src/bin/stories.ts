@@ -44,7 +44,7 @@ function chooseStories({ steps, seeds, from }: Partial<Record<"steps" | "seeds" 
     return allStories(countOf("steps", steps ?? "1", 3));
   }
   if (steps !== undefined) throw new SyntaxError("--steps does not go with --seeds, which decide the number of steps");
-  const first = countOf("from", from ?? "1", 2 ** 32);
+  const first = from === "0" ? 0 : countOf("from", from ?? "1", 2 ** 32);
   return Array.from({ length: countOf("seeds", seeds, 1_000_000) }, (_, at) => randomStory(first + at));
 }
 
