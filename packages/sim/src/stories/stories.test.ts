@@ -1,4 +1,4 @@
-/** Each story that has ever failed belongs into this file. */
+/** Each story that has ever failed belongs into this file, or into `judge.test.ts` if the judge was wrong. */
 import { expect, test } from "vitest";
 import { allStories } from "./enumeration.ts";
 import { runStory } from "./run-story.ts";
@@ -47,6 +47,12 @@ test.each([
   "three start; wipe m1 m2 m3",
   "grown start; put-back m1 copy-0 without m2; wipe m2 m3 without m1",
   "grown --rejoin; restore m1 m2 m3; put-back m2 copy-1; roll-back m1 copy-0",
+  "grown start; neighbour m2; roll-back-silently m1 copy-0 without m4; replace m4",
+  "three start; move m1; slow m2; lose-log m2 m3",
+  "one start; grow; drill m2; cut-log m1",
+  "grown start; grow; split-removed m3; cut-log m1 m2 without m4",
+  "standby start; split-removed m2; grow; damage-log m1 m3 m4 without m5",
+  "grown start; autoscale; wipe m6; autoscale; split m9; init-from m8 m9; slow m9; misaddress m8",
 ])("the story '%s' is stuck, and the advice ends that", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: "advised" });
 });
