@@ -1,21 +1,21 @@
 /** Each pair of tests has a story that the judge must accept, and a fault next to it that the judge must still find. */
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { shownWrites } from "./ledger.ts";
 import { runStory } from "./run-story.ts";
 import { actions } from "./steps.ts";
 import { parseStory } from "./story.ts";
 
-afterEach(() => vi.restoreAllMocks());
-
 /** Runs a story, and gives its ending or the broken rule. @param fault follows each step of `kind`, unknown to the judge. */
 async function endingOf(text, kind, fault) {
   if (kind !== undefined) {
     const step = actions[kind];
-    vi.spyOn(actions, kind).mockImplementation(async (context) => {
+    onTestFinished(() => void Object.assign(actions, { [kind]: step }));
+    const faulty = async (context) => {
       const isTaken = await step(context);
-      await fault(context);
+      fault(context);
       return isTaken;
-    });
+    };
+    Object.assign(actions, { [kind]: faulty });
   }
   const ending = await runStory(parseStory(text));
   return ending.rule ?? ending.kind;
@@ -85,4 +85,18 @@ test.each([
   [{ count: 3, keys: ["w1"], hasMoreKeys: false }, ["w1"]],
 ])("of three writes, the plan %j shows only %j", (plan, expected) => {
   expect(shownWrites(plan, ["w1", "w2", "w3"])).toEqual(expected);
+});
+
+test.each(["standby start; split-removed m1; wipe m2", "standby start; grow; wipe m1 without m2; wipe m2"])(
+  "standbys and spares do not make up for the lost voters of '%s'",
+  async (text) => {
+    expect(await endingOf(text)).toBe("advised");
+  },
+);
+
+test.each([
+  ["standby start; wipe m1", "stray"],
+  ["standby start; wipe m1 without m4", "stuck"],
+])("a stall after the loss of one voter of three in '%s' breaks the rule %s", async (text, rule) => {
+  expect(await endingOf(text, "wipe", cutAllLinks)).toBe(rule);
 });

@@ -37,6 +37,14 @@ function leaveOut(machines: readonly StoryMachine[], keys: readonly string[]): v
   for (const machine of machines) machine.past = { ...machine.past, leftOut: union(machine.past.leftOut, keys) };
 }
 
+/** The copy of a member that was replaced since is a lost disk too. */
+const kindOf = ({ past, downReason }: StoryMachine): Past["kind"] =>
+  downReason === "removed" && past.kind === "copied" ? "emptied" : past.kind;
+
+const areFewLost = (kinds: readonly Past["kind"][]): boolean =>
+  kinds.every((kind) => kind === "original" || kind === "copied") ||
+  kinds.filter((kind) => kind === "original").length * 2 > kinds.length;
+
 export class Judge {
   /** Whether a cluster has gone on without others that hold data, on purpose or within a documented limit. */
   hasForked = false;
@@ -217,17 +225,17 @@ export class Judge {
     // A copy that has not taken part in the new timeline is of no use to it.
     for (const machine of machines.filter(({ past }) => begun.length > 0 && past.kind === "copied"))
       machine.past = { ...machine.past, kind: "outdated" };
-    for (const machine of clusters.flat()) machine.past = { ...machine.past, kind: "original", heardOf: [] };
+    for (const machine of clusters.flat()) {
+      machine.past = { ...machine.past, kind: "original", heardOf: [] };
+      machine.isReserve = machine.member?.isLearner ?? machine.isReserve;
+    }
   }
 
   /** Tells whether the cluster must serve without help: it has one timeline and all writes, and few disks are lost. */
   get isHarmless(): boolean {
     // A new machine that has never served makes up for no lost disk.
     const joined = this.#site.members.filter(({ past }) => past.kind !== "original" || past.servedWith.length > 0);
-    // The copy of a member that was replaced since is a lost disk too.
-    const kinds = joined.map(({ past, downReason }) =>
-      downReason === "removed" && past.kind === "copied" ? "emptied" : past.kind,
-    );
+    const kinds = joined.map(kindOf);
     // A learner cannot be elected, so only a recovery brings back a write that no voter has.
     const electable = this.#site.members.filter((one) => !isLearnerForAll(one, this.#site.members));
     const isHeld = (key: string): boolean => electable.some(({ past }) => past.writes.includes(key));
@@ -235,7 +243,6 @@ export class Judge {
     // A copy cannot know that the entries which another member has reported, and has lost since, were never acknowledged.
     const hasLostReported = this.#site.members.every((one) => one.isUp && endOfLog(one) < this.#longest);
     if (hasLostReported && kinds.filter((kind) => kind === "copied").length > 1) return false;
-    const isNoneLost = kinds.every((kind) => kind === "original" || kind === "copied");
-    return !this.hasForked && (isNoneLost || kinds.filter((kind) => kind === "original").length * 2 > kinds.length);
+    return !this.hasForked && areFewLost(kinds) && areFewLost(kinds.filter((_, at) => joined[at]?.isReserve === false));
   }
 }

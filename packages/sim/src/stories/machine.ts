@@ -53,6 +53,8 @@ export class StoryMachine extends SimNode {
   askedRemoval: MemberId | undefined;
   /** The machine to which its directory was copied. */
   successor: StoryMachine | undefined;
+  /** Its member had no vote when it last served. */
+  isReserve = false;
   /** It has no connection to other machines. */
   isCutOff = false;
   /** The advice in its log, and the messages with which its processes have ended, since the operator last acted here. */

@@ -67,6 +67,7 @@ export async function moveDirectory(site: Site, machine: StoryMachine): Promise<
   successor.advertise(machine.memberName);
   successor.disk.restore(machine.disk.image(), "files");
   successor.past = copyOf(machine.past);
+  successor.isReserve = machine.isReserve;
   machine.successor = successor;
   machine.isAbandoned = true;
   return successor;

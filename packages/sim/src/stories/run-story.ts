@@ -22,6 +22,10 @@ export type StoryOutcome =
 /** Two branches with leaders ask each other within 20 s. Members then refuse a replacement for five more. */
 const healingMs = 30_000;
 
+const voters = (machines: readonly StoryMachine[]): StoryMachine[] => machines.filter(({ isReserve }) => !isReserve);
+const isMajority = (part: readonly StoryMachine[], all: readonly StoryMachine[]): boolean =>
+  part.length * 2 > all.length;
+
 /** Runs one story with production members. */
 class StoryRun {
   readonly site: Site;
@@ -98,7 +102,8 @@ class StoryRun {
     // One machine is a stray. Two can be the quorum of an older cluster.
     const isStray =
       step.away === undefined && site.repairs.length === 0 && machines.length === 1 && strayKinds.has(step.kind);
-    const isEstablished = isStray && others.length * 2 > site.members.length;
+    const isEstablished =
+      isStray && isMajority(others, site.members) && isMajority(voters(others), voters(site.members));
     const wasPassedOver = this.#judge.wasPassedOver(machine);
     if (step.away !== undefined) site.machine(step.away).turnOff();
     const earlierFaults = site.repairs.length;
