@@ -11,7 +11,7 @@ import {
   type Remedy,
   shellCommand,
   shellWord,
-  type StartMode,
+  type ReportedStartMode,
 } from "@quorate/api";
 import { type FreeSpace, hexId, type MemberId } from "@quorate/base";
 import { type DirectoryHolder, type DirectoryInspection, isUnreadable, partsOf } from "@quorate/datadir";
@@ -37,7 +37,7 @@ export const stoppedMemberName = (one: StoppedMember): string =>
   recordIn(one, one.id)?.name || (one.id === undefined ? one.directory.path : hexId(one.id));
 
 /** Returns the start mode of a member as this directory knows it. Only `quorate start` publishes a reserve. */
-function startModeIn(directory: DirectoryInspection, id: MemberId | undefined): StartMode {
+function startModeIn(directory: DirectoryInspection, id: MemberId | undefined): ReportedStartMode {
   const profile = id && partsOf(directory).database?.extension?.profiles.get(id);
   if (profile) return profile.reserve === undefined ? "flags" : "start";
   return directory.identity === undefined ? "etcd" : "unknown";

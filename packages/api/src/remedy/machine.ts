@@ -4,12 +4,12 @@ import { shellCommand } from "../advice.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
 
 /** `flags` is Quorate with etcd's flags or `quorate join`. `unknown` is Quorate, if damaged files do not tell its start mode. */
-export type StartMode = "etcd" | "flags" | "start" | "unknown";
+export type ReportedStartMode = "etcd" | "flags" | "start" | "unknown";
 
 /** A step has a placeholder for each fact that is missing. */
 export interface AdvisedMachine {
   readonly name: string;
-  readonly startMode: StartMode;
+  readonly startMode: ReportedStartMode;
   readonly peerUrls: readonly string[];
   readonly id?: MemberId | undefined;
   readonly pod?: { readonly name: string; readonly namespace: string } | undefined;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { newMemberHealth } from "../gen/quorate.gen.ts";
-import { type AdvisedMachine, machineIn, podAt, type StartMode } from "./machine.ts";
+import { type AdvisedMachine, machineIn, podAt, type ReportedStartMode } from "./machine.ts";
 import { memberAdvice } from "./member-advice.ts";
 import { type ActionName, actionSteps, adviceSentences, adviceSteps, clauseFor } from "./printer.ts";
 import { lastResortOf } from "./remedy-text.ts";
@@ -8,7 +8,7 @@ import { lastResortOf } from "./remedy-text.ts";
 const urls = { host: "http://m1:2380", pod: "https://q-1.q.prod.svc:2380" };
 type Host = keyof typeof urls;
 
-const never: Record<StartMode | Host | "all", RegExp> = {
+const never: Record<ReportedStartMode | Host | "all", RegExp> = {
   all: /undefined|\brm\b|delete pvc/,
   etcd: /--rejoin|quorate (start|join|recover)|(stop|restart|-u) quorate/,
   flags: /quorate start|(stop|restart|-u) etcd/,
@@ -21,7 +21,7 @@ const never: Record<StartMode | Host | "all", RegExp> = {
 const usual = /as usual/;
 const added = /member add --peer-urls=\S+ -- m1.*has printed/;
 /** The start mode chooses the pattern, then the host, and then `other`. */
-const wanted: Record<ActionName, Partial<Record<StartMode | Host, RegExp>> & { other: RegExp }> = {
+const wanted: Record<ActionName, Partial<Record<ReportedStartMode | Host, RegExp>> & { other: RegExp }> = {
   stop: { pod: /pod stopped/, other: /systemctl stop/ },
   restart: { pod: /persistent volume.*kubectl -n prod delete pod q-1/, other: /systemctl restart/ },
   "read-log": { pod: /kubectl -n prod logs --tail=100 q-1/, other: /journalctl -u/ },
@@ -46,10 +46,10 @@ const wanted: Record<ActionName, Partial<Record<StartMode | Host, RegExp>> & { o
 };
 
 const textOf = (steps): string => steps.map(({ text, command = "" }) => `${text} ${command}`).join(" ");
-const onHosts = (...lines: StartMode[]) =>
+const onHosts = (...lines: ReportedStartMode[]) =>
   lines.flatMap((startMode) => Object.keys(urls).map((host) => [startMode, host]));
 
-function expectFit(text: string, startMode: StartMode, host: Host): void {
+function expectFit(text: string, startMode: ReportedStartMode, host: Host): void {
   for (const pattern of [never.all, never[startMode], never[host]]) expect(text).not.toMatch(pattern);
 }
 

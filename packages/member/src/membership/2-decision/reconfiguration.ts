@@ -1,4 +1,4 @@
-import { adviceSentences, connectionAdvice, quorumOf, type StartMode } from "@quorate/api";
+import { adviceSentences, connectionAdvice, quorumOf, type ReportedStartMode } from "@quorate/api";
 import { hexId, type MemberId } from "@quorate/base";
 import type { MemberRecord } from "@quorate/state";
 import { isPendingVoter, isSpare, ownMachine } from "@quorate/datadir";
@@ -23,7 +23,7 @@ import { healthyAfterMs } from "../facts/readiness.ts";
 /** What the contacted member knows about the cluster. */
 export interface ReconfigurationView extends AdviceEndpoint {
   readonly local: MemberId;
-  readonly startMode?: StartMode;
+  readonly startMode?: ReportedStartMode;
   readonly members: readonly MemberRecord[];
   /** The learners that are pending voters. */
   readonly pending?: readonly MemberId[];
