@@ -46,7 +46,7 @@ const rooms = {
     "options",
     "peer-rpc",
     "core-context raft-config stop-reason",
-    "identity",
+    "identity listener",
     "context",
     "elections member-versions",
     "requests",
@@ -82,7 +82,7 @@ const rooms = {
     "server",
     "index",
   ],
-  "packages/daemon/src": ["start join", "process", "index"],
+  "packages/daemon/src": ["launcher", "start join", "process", "index"],
 };
 
 /** These packages compile without Node's types. */

@@ -2,7 +2,7 @@
 import { cleanSetting, settingItems } from "@quorate/base";
 import { EndpointError, parseEndpoint, type User } from "@quorate/client";
 import { runServer } from "@quorate/daemon";
-import { type ClusterJoinRequest, joinHooks } from "@quorate/daemon/join";
+import { type ClusterJoinRequest, joinLauncher } from "@quorate/daemon/join";
 import { printHelp, printUsageError } from "./help-output.ts";
 import { memberUsage } from "./member-usage.ts";
 import { warnOfStrayCharacters } from "./pflag.ts";
@@ -98,6 +98,6 @@ export async function runJoin(args: readonly string[]): Promise<number> {
     line.rest,
     variables,
     memberUsage("quorate join", ["replace", "learner", "user"]),
-    joinHooks(line, line.rest),
+    joinLauncher(line, line.rest),
   );
 }

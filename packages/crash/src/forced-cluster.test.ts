@@ -1,6 +1,6 @@
 /** `--force-new-cluster` that a power cut ends. */
 import { VirtualClock } from "@quorate/base/testing";
-import { Member, type MemberOptions } from "@quorate/member";
+import { Member, type MemberOptions, silentMemberListener } from "@quorate/member";
 import { openMember } from "@quorate/machine";
 import { describe, expect, test } from "vitest";
 import { longTailBaseline, stoppedBaseline } from "./baseline-directories.ts";
@@ -23,9 +23,7 @@ async function goOnAlone(disk: RecordingDisk, options: MemberOptions): Promise<{
     ports,
     storage,
     linkTo(() => undefined),
-    (reason) => {
-      expect.fail(`the member stopped: ${reason.kind}`);
-    },
+    { ...silentMemberListener, onStop: (reason) => expect.fail(`the member stopped: ${reason.kind}`) },
   );
   member.start();
   await clock.runUntil(() => member.isLeader, "the member leads", 20_000);

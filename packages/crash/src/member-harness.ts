@@ -1,6 +1,6 @@
 import { invariant, type LogIndex, type MemberId, type Term, utf8Encode } from "@quorate/base";
 import type { VirtualClock } from "@quorate/base/testing";
-import { Member, type MemberStopReason } from "@quorate/member";
+import { Member, type MemberStopReason, silentMemberListener } from "@quorate/member";
 import { openMember } from "@quorate/machine";
 import { Storage } from "@quorate/datadir";
 import { type Message, MessageType, newMessage } from "@quorate/raft";
@@ -66,8 +66,9 @@ export class MemberHarness {
     const options = runMemberOptions(this.setting);
     const ports = portsOf(this.setting, this.clock, this.disk);
     const link = linkTo((message) => this.#onMessage(message));
-    this.#member = new Member(options, ports, storage, link, (reason) => {
-      this.stopped = reason;
+    this.#member = new Member(options, ports, storage, link, {
+      ...silentMemberListener,
+      onStop: (reason) => void (this.stopped = reason),
     });
     // Every leader has the committed entries, but perhaps not the later ones.
     this.#sent = this.#member.committed;

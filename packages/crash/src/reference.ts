@@ -1,6 +1,6 @@
 import { invariant, type LogIndex, type MemberId, toHex } from "@quorate/base";
 import type { VirtualClock } from "@quorate/base/testing";
-import { Member } from "@quorate/member";
+import { Member, silentMemberListener } from "@quorate/member";
 import { openMember } from "@quorate/machine";
 import { MessageType, newMessage, type Snapshot } from "@quorate/raft";
 import { KeyValueModel } from "@quorate/sim";
@@ -56,7 +56,7 @@ export class Reference {
       ports,
       storage,
       linkTo(() => undefined),
-      () => undefined,
+      silentMemberListener,
     );
     const reference = new Reference(leaderLogs, member, clock);
     reference.#states.push(await stateFacts(storage, clock));

@@ -117,6 +117,7 @@ export function portsOf(setting: RunSetting, clock: Clock, disk: Disk): MemberPo
     random: new SeededRandom(1),
     logger: silentLogger,
     peerRpc: directoryOf(setting),
+    mode: { kind: "flags" },
   };
 }
 

@@ -1,1 +1,2 @@
+export { flagsLauncher, type Launcher } from "./launcher.ts";
 export { runServer, type UsageOutput } from "./process/run-server.ts";

@@ -42,8 +42,6 @@ export interface StorageOptions {
   readonly serverVersion: string;
   /** Removes all other members before the start, because they are lost. */
   readonly forceNewCluster?: boolean;
-  /** `quorate recover` has caused this start. */
-  readonly isRecovering?: boolean;
   /** For advice: `--peers` of `quorate start`. */
   readonly seedPeers?: string | undefined;
   /** The data directory is an older copy. */

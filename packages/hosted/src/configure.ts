@@ -1,20 +1,15 @@
 import { InputError } from "@quorate/client";
-import { type CompleteFlags, readCommand, type ServerCommand } from "@quorate/config";
-import type { StartHooks } from "@quorate/server";
+import { readCommand, type ServerCommand } from "@quorate/config";
 
 type Serve = Extract<ServerCommand, { kind: "serve" }>;
 
 /** Reads flags, and no variables of the environment. @throws InputError */
-export function configure(args: readonly string[], completeFlags?: CompleteFlags): Serve {
-  return toServe(readCommand(args, { completeFlags }));
+export function configure(args: readonly string[]): Serve {
+  return toServe(readCommand(args));
 }
 
-/** Does the same with the defaults of `quorate join`. */
-export async function configureJoin(args: readonly string[], hooks: StartHooks): Promise<Serve> {
-  return toServe(await hooks.readCommand((completeFlags) => readCommand(args, { completeFlags })));
-}
-
-function toServe(command: ServerCommand): Serve {
+/** @throws InputError unless the command starts a member. */
+export function toServe(command: ServerCommand): Serve {
   if (command.kind === "serve") return command;
   if (command.kind !== "refused") throw new InputError(`--${command.kind} starts no member`);
   throw new InputError(

@@ -5,7 +5,8 @@ import { type BootstrapPlan, type RemoteMember, toJson } from "@quorate/datadir"
 import type { PeerRpcPort, MemberOptions, RemoteCluster } from "@quorate/member";
 import { findJoinPlan, planFirstStart } from "./first-start.ts";
 import { startPortsOf } from "./start-ports.ts";
-import { emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
+import { emptyDirectory } from "./vacant-directory.ts";
+import { WaitingMachine } from "./waiting-machine.ts";
 
 const urlOf = (name: string): string => `http://${name}:2380`;
 
@@ -55,6 +56,7 @@ async function join(
     disk: new MemoryDisk(),
     logger: silentLogger,
     peerRpc,
+    mode: { kind: "flags" },
   };
   let plan: BootstrapPlan | Error | undefined;
   ports.disk.makeDirectory("/data/member");
@@ -165,7 +167,7 @@ test.each([
     const ports = startPortsOf(options, {
       clock,
       peerRpc,
-      peers,
+      mode: { kind: "start", peers },
       disk: new MemoryDisk(),
       logger: silentLogger,
       random: new SeededRandom(1),
@@ -211,7 +213,14 @@ test("a member with the state existing answers a waiting bootstrap, and joins af
     listensSinceMs = clock.nowMs();
     return { close: async () => undefined };
   };
-  const ports = startPortsOf(options, { clock, peerRpc, listen, disk: new MemoryDisk(), logger: silentLogger });
+  const ports = startPortsOf(options, {
+    clock,
+    peerRpc,
+    listen,
+    mode: { kind: "flags" },
+    disk: new MemoryDisk(),
+    logger: silentLogger,
+  });
   ports.disk.makeDirectory("/data/member");
   expect(await clock.finish(planFirstStart(options, ports))).toMatchObject({ kind: "join", memberId: 3n });
 });

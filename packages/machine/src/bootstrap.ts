@@ -227,9 +227,10 @@ export async function findRemotes(
   memberId: MemberId,
 ): Promise<readonly RemoteMember[]> {
   try {
-    if (ports.joiner !== undefined) return (await ports.joiner.members()).filter(({ id }) => id !== memberId);
-    if (ports.peers !== undefined) {
-      const lists = (await ports.peers.seedPeers()).map(async (url) => {
+    const { mode } = ports;
+    if (mode.kind === "join") return (await mode.joiner.members()).filter(({ id }) => id !== memberId);
+    if (mode.kind === "start") {
+      const lists = (await mode.peers.seedPeers()).map(async (url) => {
         const { members } = await listAt([url], ports);
         if (!members.some(({ id }) => id === memberId)) throw new Error(`${url} does not know this member`);
         return members.filter(({ id }) => id !== memberId);

@@ -33,7 +33,8 @@ test.each([
   const closed = async () => ({ kind: "closed" });
   const runsAs = (_urls, _who, ms) =>
     sleepOn(clock, Math.min(ms, 3000)).then(() => (ms < 3000 ? paused : answered(true)));
-  const ports = { clock, logger: silentLogger, peers, peerRpc: { members: closed, identity: closed, runsAs } };
+  const mode = { kind: peers ? "start" : "flags" };
+  const ports = { clock, logger: silentLogger, mode, peerRpc: { members: closed, identity: closed, runsAs } };
   const storage = {
     memberId: 1n,
     identity: { record: {}, save: async () => undefined },

@@ -67,7 +67,7 @@ async function refuseIfRunning(
   ports: MemberPorts,
   { memberId, clusterId, identity, logged }: Storage,
 ): Promise<void> {
-  const { clock, logger, rpc, peers } = startPortsOf(options, ports);
+  const { clock, logger, rpc, mode } = startPortsOf(options, ports);
   const recorded = logged.members.find(({ id }) => id === memberId)?.peerUrls;
   const others = logged.members.filter(({ id }) => id !== memberId);
   // Not a member yet, or already removed. A single member has nobody to disturb, so a copy may run for a test.
@@ -79,7 +79,7 @@ async function refuseIfRunning(
         await identity.save({ refusedFor: url });
         throw refusal(options, memberId, `already runs at ${url}`);
       }
-      if (result.kind !== "unknown" || peers === undefined || options.advertisePeerUrls.includes(url)) return;
+      if (result.kind !== "unknown" || mode.kind !== "start" || options.advertisePeerUrls.includes(url)) return;
       const isHeardByLeader = await firstOf(others, async (urls) => {
         const report = await rpc.call(urls, "report", {});
         if (report.kind !== "answer" || report.value.kind !== "member") return undefined;

@@ -11,6 +11,7 @@ import {
   type MemberOptions,
   ofKind,
   type RemoteCluster,
+  type StartMode,
 } from "@quorate/member";
 import {
   BootError,
@@ -35,7 +36,8 @@ import {
   type StartFacts,
   type Urls,
 } from "./start-decision.ts";
-import { DirectoryChanged, emptyDirectory, WaitingMachine } from "./waiting-machine.ts";
+import { emptyDirectory } from "./vacant-directory.ts";
+import { WaitingMachine } from "./waiting-machine.ts";
 import { damageText, waitingText } from "./waiting-text.ts";
 
 /** The time that the leader gets for a replacement, which takes several membership changes. */
@@ -49,6 +51,13 @@ interface Waiting {
   readonly reason: string;
   readonly obstacle?: Obstacle;
 }
+
+/** The wait has ended, because the directory must be read again. */
+interface Reopen {
+  readonly kind: "reopen";
+}
+
+const reopen: Reopen = { kind: "reopen" };
 
 const waitingFor = (options: MemberOptions, obstacle: Obstacle): Waiting => ({
   kind: "wait",
@@ -91,7 +100,7 @@ async function askSeedPeer(options: MemberOptions, { rpc }: StartPorts, urls: Ur
 /** @param asksAlways asks the seed peers even if `decideStart` does not need their answers. */
 async function collectFacts(options: MemberOptions, ports: StartPorts, asksAlways = false): Promise<StartFacts> {
   const { initialCluster, initialClusterToken: token, name } = options;
-  const line = ports.joiner === undefined ? options.initialClusterState : "join";
+  const line = ports.mode.kind === "join" ? "join" : options.initialClusterState;
   const rejoin = options.rejoin === true ? "on" : "off";
   const memory = readWitnessFile(options, ports.disk);
   const others = new Map([...initialCluster].filter(([other]) => other !== name));
@@ -142,7 +151,7 @@ async function act(
   ports: StartPorts,
   facts: StartFacts | PeersFacts,
   machine: WaitingMachine,
-): Promise<BootstrapPlan | Waiting> {
+): Promise<BootstrapPlan | Waiting | Reopen> {
   const { action, memory } = decideStart(facts);
   const line = facts.line === "start" ? "quorate start" : "--rejoin";
   if (machine.reservations !== undefined)
@@ -162,8 +171,8 @@ async function act(
         },
       });
     case "apply": {
-      invariant(ports.joiner !== undefined, "only quorate join has a joiner");
-      const assigned = await ports.joiner.apply(machine);
+      invariant(ports.mode.kind === "join", "only quorate join has a joiner");
+      const assigned = await ports.mode.joiner.apply(machine);
       return "waitsFor" in assigned
         ? { kind: "wait", reason: assigned.waitsFor }
         : joinPlan(assigned, assigned.memberId);
@@ -203,7 +212,7 @@ async function act(
         return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };
       return { kind: "wait", reason: waitingText(options, action.need, facts.line === "start" ? facts.reports : []) };
     case "reopen":
-      throw new DirectoryChanged("the branch that this machine wants to join has no leader; opening its files again");
+      return reopen;
     case "stop":
       throw new BootError(`this member cannot quarantine its files, and so cannot join again: ${action.why}`);
     case "wait":
@@ -216,59 +225,59 @@ async function act(
   }
 }
 
-/** How a start mode waits. With etcd's flags, it opens its ports only if it must wait. */
-function mannerOf({ rejoin, electionMs }: MemberOptions, { peers, joiner }: StartPorts) {
-  const pauseMs = Math.min(1000, electionMs);
-  if (peers !== undefined)
-    return { listens: "at-once", pauseMs, message: "this machine waits for its cluster" } as const;
-  if (joiner !== undefined) return { listens: "at-once", pauseMs: retryMs, message: "join: waiting" } as const;
-  if (rejoin === true)
-    return { listens: "later", pauseMs: retryMs, message: "--rejoin: waiting before this member is replaced" } as const;
-  return { listens: "later", pauseMs: retryMs, message: "waiting before this member bootstraps a cluster" } as const;
-}
+/** The warning of a machine that waits. */
+const waitMessages: Readonly<Record<StartMode["kind"] | "rejoin", string>> = {
+  start: "this machine waits for its cluster",
+  join: "join: waiting",
+  rejoin: "--rejoin: waiting before this member is replaced",
+  flags: "waiting before this member bootstraps a cluster",
+};
 
 /**
  * Determines the ID and the cluster of a member without a log. It may wait for other machines. The caller closes `machine`.
  *
- * @throws BootError if the flags contradict each other or the cluster. DirectoryChanged.
+ * @throws BootError if the flags contradict each other or the cluster.
  */
 export async function findJoinPlan(
   options: MemberOptions,
   ports: StartPorts,
   machine: WaitingMachine,
-): Promise<BootstrapPlan> {
-  const { clock, disk, logger, peers } = ports;
-  const { listens, pauseMs, message } = mannerOf(options, ports);
+): Promise<BootstrapPlan | Reopen> {
+  const { clock, disk, logger, mode } = ports;
+  const hasFlags = mode.kind === "flags";
+  const message = waitMessages[hasFlags && options.rejoin === true ? "rejoin" : mode.kind];
+  const pauseMs = mode.kind === "start" ? Math.min(1000, options.electionMs) : retryMs;
   // A mistake in the flags explains more than the answers of the others.
-  if (listens === "later" && options.rejoin !== true && options.initialClusterState === "new")
+  if (hasFlags && options.rejoin !== true && options.initialClusterState === "new")
     await checkDescription(options, ports.peerRpc);
-  if (listens === "at-once") await machine.listen();
+  // With etcd's flags, the machine opens its ports only if it must wait.
+  if (!hasFlags) await machine.listen();
   const logThrottle = new LogThrottle(() => clock.nowMs(), warnMs);
   for (; ; await machine.pause(pauseMs)) {
-    const facts = await (peers === undefined ? collectFacts(options, ports) : machine.facts(peers));
-    if (machine.directory.hasChanged()) throw new DirectoryChanged();
+    const facts = await (mode.kind === "start" ? machine.facts(mode.peers) : collectFacts(options, ports));
+    if (machine.directory.hasChanged()) return reopen;
     const result = await act(options, ports, facts, machine);
-    if (machine.directory.hasChanged()) throw new DirectoryChanged();
+    if (machine.directory.hasChanged()) return reopen;
     if (result.kind === "join") await writeWitnessFile(options, disk, emptyWitnessFile);
     if (result.kind !== "wait") return result;
     const { reason, obstacle } = result;
     if (reason !== machine.reason) logThrottle.clear();
     machine.reason = reason;
     machine.awaitsBootstrap = obstacle?.kind === "silent-members" || obstacle?.kind === "no-cluster-yet";
-    if (listens === "later") await machine.listen();
+    if (hasFlags) await machine.listen();
     if (obstacle?.kind === "silent-members") ports.onMissingMembers?.(obstacle);
     if (logThrottle.passes(reason)) logger.log("warn", message, { reason, directory: machine.directory.text });
   }
 }
 
 /** Like `findJoinPlan` with etcd's flags, for a log that is open but has no entries. */
-export async function planFirstStart(
-  options: MemberOptions,
-  { peers: _, ...ports }: StartPorts,
-): Promise<BootstrapPlan> {
+export async function planFirstStart(options: MemberOptions, given: StartPorts): Promise<BootstrapPlan> {
+  const ports: StartPorts = given.mode.kind === "start" ? { ...given, mode: { kind: "flags" } } : given;
   const machine = new WaitingMachine(options, ports, { ...emptyDirectory, hasChanged: () => false });
   try {
-    return await findJoinPlan(options, ports, machine);
+    const plan = await findJoinPlan(options, ports, machine);
+    invariant(plan.kind !== "reopen", "an open log has changed");
+    return plan;
   } finally {
     await machine.close();
   }

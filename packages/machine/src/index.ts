@@ -1,12 +1,16 @@
 export { checkDescription } from "./bootstrap.ts";
 export { checkNoDuplicateMember } from "./duplicate-member-check.ts";
+export { hasMemberFiles, type HostPort, type HostProbe, HostWatcher } from "./host-watcher.ts";
 export { findCluster, type InitBackup, initCluster, type InitResult } from "./init.ts";
 export type { LeavingMember } from "./keep-decision.ts";
 export { type Choice, joinsByItself, keepBranch } from "./keep.ts";
+export type { MachineHost, MemberSetup, StartedServer } from "./machine-host.ts";
+export type { MachineExit } from "./machine-state.ts";
 export { ClusterKeyCheck } from "./cluster-key-check.ts";
 export type { RecoveryPlan } from "./recover-decision.ts";
 export { planRecovery, recoverCluster } from "./recover.ts";
 export { nameAsker } from "./shared-names.ts";
 export { openMember } from "./start-opening.ts";
+export type { StartCause } from "./start-ports.ts";
+export { supervise } from "./supervisor.ts";
 export { LifecycleError, type ToolPorts } from "./command-context.ts";
-export { DirectoryChanged } from "./waiting-machine.ts";

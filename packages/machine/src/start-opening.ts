@@ -1,20 +1,13 @@
-/** Opens the data directory in each start mode. Without a member there, the machine first waits to join or bootstrap. */
+/** The phases `opening` and `waiting-for-cluster`: `openDirectory`, and without a member `awaitAdmission` and `openAdmitted`. */
 import { type Disk, DiskError, type FileLock, hexId, invariant } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
-import {
-  handshakeSchema,
-  type MemberOptions,
-  type MemberPorts,
-  type MemberStorage,
-  type Reservation,
-} from "@quorate/member";
+import type { MemberOptions, MemberPorts, MemberStorage } from "@quorate/member";
 import {
   BootError,
   type BootstrapPlan,
   bootstrapRow,
   discard,
   evictedPeersRows,
-  fromJsonValue,
   holdsClientWrite,
   isDamage,
   makeDurableDirectory,
@@ -24,7 +17,6 @@ import {
   quarantine,
   readRemovalMarker,
   Storage,
-  storedMember,
   toBootError,
   unfinishedRestore,
   writeWitnessFile,
@@ -33,28 +25,28 @@ import { checkAttributes } from "./bootstrap.ts";
 import { findJoinPlan } from "./first-start.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
 import { forgetReservation, bootstrapDirectory, isHalfBootstrapped } from "./init-files.ts";
+import { initialMachineState, type MachineEvent, type MachineMemory } from "./machine-state.ts";
 import { recoverLog } from "./recovered-cluster.ts";
-import { type StartPorts, startPortsOf } from "./start-ports.ts";
+import { type StartCause, startPortsOf } from "./start-ports.ts";
 import { completeLog } from "./unfinished-start.ts";
 import {
-  DirectoryChanged,
+  type Admission,
   emptyDirectory,
   type IdleDirectory,
-  WaitingMachine,
-  type WatchedDirectory,
-} from "./waiting-machine.ts";
-
-function leavingDirectory({ handshake, urls }: NonNullable<MemberOptions["leaving"]>): IdleDirectory {
-  const leaving = fromJsonValue(handshakeSchema, JSON.parse(handshake));
-  const former = { clusterId: leaving.clusterId, id: leaving.id };
-  return { condition: "ended", text: "another branch of its cluster has gone on", leaving, former, seedPeers: urls };
-}
+  type Opening,
+  type VacantDirectory,
+} from "./vacant-directory.ts";
+import { WaitingMachine, type WatchedDirectory } from "./waiting-machine.ts";
 
 /** Returns why the directory of `quorate start` runs no member. Undefined if an ordinary start must judge it. */
-function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | undefined {
+function idleDirectory({ options, ports: { disk }, cause }: Opening): IdleDirectory | undefined {
   const { dataDir, restored, trustCopy } = options;
   const { walDir, snapDir } = pathsOf(options);
-  if (options.leaving !== undefined) return leavingDirectory(options.leaving);
+  if (cause.kind === "leaving-branch") {
+    const { handshake: leaving, urls: seedPeers } = cause;
+    const former = { clusterId: leaving.clusterId, id: leaving.id };
+    return { condition: "ended", text: "another branch of its cluster has gone on", leaving, former, seedPeers };
+  }
   const marker = readRemovalMarker(disk, dataDir);
   if (marker !== undefined) return { condition: "ended", text: "its cluster has gone on without it", ...marker };
   if (isHalfBootstrapped(options, disk)) return emptyDirectory;
@@ -69,14 +61,14 @@ function idleDirectory(options: MemberOptions, disk: Disk): IdleDirectory | unde
 }
 
 /** Adds a check that notices a newly mounted volume, and member files that appear or disappear. */
-function watch(options: MemberOptions, { disk, peers }: MemberPorts, idle: IdleDirectory): WatchedDirectory {
+function watch({ options, ports: { disk }, idle }: VacantDirectory, isOutdated: () => boolean): WatchedDirectory {
   const { walDir, snapDir } = pathsOf(options);
   const namesIn = (path: string): string[] => (disk.info(path) === undefined ? [] : disk.list(path));
   const look = (): string => JSON.stringify([disk.fileIdentity?.(options.dataDir), namesIn(walDir), namesIn(snapDir)]);
   const judged = look();
   const hasChanged = (): boolean => {
     try {
-      return look() !== judged || peers?.isOutdated?.() === true;
+      return look() !== judged || isOutdated();
     } catch (error) {
       if (error instanceof DiskError) return true;
       throw error;
@@ -85,24 +77,22 @@ function watch(options: MemberOptions, { disk, peers }: MemberPorts, idle: IdleD
   return { ...idle, hasChanged };
 }
 
-async function quarantineOldFiles(
-  options: MemberOptions,
-  { clock, disk, logger }: MemberPorts,
-  idle: IdleDirectory,
-): Promise<void> {
-  const { removedId } = options;
-  const label = removedId !== undefined ? hexId(removedId) : `${idle.condition}-${Math.floor(clock.wallMs())}`;
+async function quarantineOldFiles({ options, ports, cause, idle }: VacantDirectory): Promise<void> {
+  const { clock, disk, logger } = ports;
+  const label =
+    cause.kind === "added-again" ? hexId(cause.removedId) : `${idle.condition}-${Math.floor(clock.wallMs())}`;
   const obstacle = await quarantine(disk, options, label);
   if (obstacle !== undefined) throw new BootError(obstacle);
   const path = `${options.dataDir}/member.aside-${label}`;
   logger.log("warn", "quarantined the old files of this member", { reason: idle.text, path });
 }
 
-function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): Promise<MemberStorage> {
-  const { recovery } = options;
+function open({ options, ports, cause }: Opening, plan?: BootstrapPlan): Promise<MemberStorage> {
+  const recovery = cause.kind === "recovery" ? cause.recovery : undefined;
   return Storage.open(options, ports, {
     plan,
-    namesOthers: ports.joiner !== undefined || ports.peers !== undefined || options.initialCluster.size !== 1,
+    namesOthers: ports.mode.kind !== "flags" || options.initialCluster.size !== 1,
+    isRecovering: cause.kind === "recovery",
     afterLog: (opened) => completeLog(options, ports, opened),
     afterMembers: async (opened, stateMachine, lastWriteMs) => {
       if (recovery !== undefined) return opened;
@@ -121,11 +111,12 @@ function open(options: MemberOptions, ports: StartPorts, plan?: BootstrapPlan): 
  * Opens the directory for etcd's flags or `quorate join`, or returns why it runs no member. `--rejoin` discards a
  * directory that the cluster does not know.
  */
-async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promise<MemberStorage | IdleDirectory> {
+async function openUnlessDiscarded(opening: Opening): Promise<MemberStorage | IdleDirectory> {
+  const { options, ports, cause } = opening;
   const { disk, logger } = ports;
   if (!(await prepareDirectory(options, ports))) return emptyDirectory;
-  if (options.removedId !== undefined) return { condition: "ended", text: "it was removed and added again" };
-  const storage = await open(options, ports);
+  if (cause.kind === "added-again") return { condition: "ended", text: "it was removed and added again" };
+  const storage = await open(opening);
   const { identity, initial, stateMachine } = storage;
   const { loss } = identity.record;
   if (options.rejoin !== true || loss?.isDiscarded !== true) return storage;
@@ -142,43 +133,20 @@ async function judgeWithFlags(options: MemberOptions, ports: StartPorts): Promis
 }
 
 /** Opens the directory for `quorate start`, or returns why it runs no member. Damaged files do not fail the start. */
-async function judgeWithPeers(options: MemberOptions, ports: StartPorts): Promise<MemberStorage | IdleDirectory> {
-  const idle = idleDirectory(options, ports.disk);
+async function openUnlessIdle(opening: Opening): Promise<MemberStorage | IdleDirectory> {
+  const { options, ports } = opening;
+  const idle = idleDirectory(opening);
   if (idle?.condition !== "empty") await forgetReservation(options, ports.disk);
   try {
-    return idle ?? ((await prepareDirectory(options, ports)) ? await open(options, ports) : emptyDirectory);
+    return idle ?? ((await prepareDirectory(options, ports)) ? await open(opening) : emptyDirectory);
   } catch (error) {
     if (!isDamage(error)) throw error;
     return { condition: "damaged", text: toBootError(options, error).message };
   }
 }
 
-/** @returns the plan for a new log. The reservation if `quorate init` has bootstrapped the directory. */
-async function awaitJoinPlan(
-  options: MemberOptions,
-  ports: StartPorts,
-  idle: IdleDirectory,
-): Promise<BootstrapPlan | Reservation> {
-  const { peers } = ports;
-  const machine = new WaitingMachine(options, ports, watch(options, ports, idle));
-  try {
-    const plan = await findJoinPlan(options, ports, machine);
-    if (plan.kind === "join" || peers === undefined) {
-      if (idle.condition !== "empty") await quarantineOldFiles(options, ports, idle);
-      return plan;
-    }
-    const reservation = machine.reservations?.reservation;
-    invariant(reservation?.isDecided === true, "quorate start bootstraps a cluster by itself");
-    invariant(idle.condition === "empty", "a new cluster replaces the files of a member");
-    await bootstrapDirectory(options, { ...ports, sha256: () => peers.sha256() }, reservation, plan.memberId);
-    return reservation;
-  } finally {
-    await machine.close();
-  }
-}
-
 /** Locks the data directory for `quorate start`. The other start modes lock only the WAL, as etcd does. */
-async function lockWithPeers({ dataDir }: MemberOptions, disk: Disk): Promise<FileLock> {
+async function lockDirectory({ dataDir }: MemberOptions, disk: Disk): Promise<FileLock> {
   await makeDurableDirectory(disk, dataDir, dataDir);
   const lock = await disk.lockDirectory(dataDir);
   if (lock === undefined) throw new BootError(`--data-dir ${dataDir} is in use by another process`);
@@ -186,43 +154,103 @@ async function lockWithPeers({ dataDir }: MemberOptions, disk: Disk): Promise<Fi
 }
 
 /**
- * Opens the member, after a wait for its cluster if the directory has none. Each call takes the lock again, because a
- * new mount hides the locked directory.
+ * Opens the member in the data directory, if it has one. Each call takes the lock again, because a new mount hides the
+ * locked directory.
  *
- * @throws DirectoryChanged
+ * @throws BootError with one line for the operator.
  */
-async function openOrWait(options: MemberOptions, ports: StartPorts): Promise<MemberStorage> {
-  const hasPeers = ports.peers !== undefined;
-  const lock = hasPeers ? await lockWithPeers(options, ports.disk) : undefined;
+export async function openDirectory(
+  options: MemberOptions,
+  ports: MemberPorts,
+  cause: StartCause,
+): Promise<MemberStorage | VacantDirectory> {
+  checkAttributes(options);
+  const opening = { options, ports: startPortsOf(options, ports), cause };
+  const hasPeers = ports.mode.kind === "start";
+  let lock: FileLock | undefined;
   try {
-    const found = await (hasPeers ? judgeWithPeers : judgeWithFlags)(options, ports);
-    if (found instanceof Storage) return found;
-    const plan = await awaitJoinPlan(options, ports, found);
-    if (ports.peers?.memory !== undefined) ports.peers.memory.removed = undefined;
+    if (hasPeers) lock = await lockDirectory(options, ports.disk);
+    const found = await (hasPeers ? openUnlessIdle(opening) : openUnlessDiscarded(opening));
+    if (!(found instanceof Storage)) return { ...opening, idle: found, lock };
+    lock?.release();
+    return found;
+  } catch (error) {
+    lock?.release();
+    throw toBootError(options, error);
+  }
+}
+
+/** Quarantines the old files, or creates those that `quorate init` has planned. */
+async function acceptPlan(
+  directory: VacantDirectory,
+  machine: WaitingMachine,
+  plan: BootstrapPlan,
+): Promise<Admission["plan"]> {
+  const { options, ports, idle } = directory;
+  const { mode } = ports;
+  if (plan.kind === "join" || mode.kind !== "start") {
+    if (idle.condition !== "empty") await quarantineOldFiles(directory);
+    return plan;
+  }
+  const reservation = machine.reservations?.reservation;
+  invariant(reservation?.isDecided === true, "quorate start bootstraps a cluster by itself");
+  invariant(idle.condition === "empty", "a new cluster replaces the files of a member");
+  await bootstrapDirectory(options, { ...ports, sha256: () => mode.peers.sha256() }, reservation, plan.memberId);
+  return reservation;
+}
+
+/**
+ * Waits until a cluster or `quorate init` admits the machine, or until its directory changes.
+ *
+ * @param isOutdated tells whether the settings no longer fit the machine, which counts as such a change.
+ * @throws BootError with one line for the operator.
+ */
+export async function awaitAdmission(
+  directory: VacantDirectory,
+  memory: MachineMemory,
+  isOutdated: () => boolean,
+): Promise<Extract<MachineEvent, { kind: "admitted" | "directory-changed" }>> {
+  const { options, ports, lock } = directory;
+  try {
+    const machine = new WaitingMachine(options, ports, watch(directory, isOutdated), memory);
+    try {
+      const plan = await findJoinPlan(options, ports, machine);
+      if (plan.kind !== "reopen")
+        return { kind: "admitted", admission: { directory, plan: await acceptPlan(directory, machine, plan) } };
+    } finally {
+      await machine.close();
+    }
+    lock?.release();
+    return { kind: "directory-changed", removed: machine.removed };
+  } catch (error) {
+    lock?.release();
+    throw toBootError(options, error);
+  }
+}
+
+/** Creates or opens the files of the admitted member. @throws BootError with one line for the operator. */
+export async function openAdmitted({ directory, plan }: Admission): Promise<MemberStorage> {
+  const { options, ports, idle, lock } = directory;
+  try {
     await forgetReservation(options, ports.disk);
     // These flags were about the files that are quarantined now.
-    const fresh = found.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };
-    if (hasPeers || found.condition !== "empty") await prepareDirectory(fresh, ports);
-    if ("kind" in plan) return await open(fresh, ports, plan);
-    return await open(
-      { ...options, bootstrapRows: [bootstrapRow, ...evictedPeersRows(plan.evictedPeers ?? [])] },
-      ports,
-    );
+    const fresh = idle.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };
+    if (ports.mode.kind === "start" || idle.condition !== "empty") await prepareDirectory(fresh, ports);
+    if ("kind" in plan) return await open({ ...directory, options: fresh }, plan);
+    const bootstrapRows = [bootstrapRow, ...evictedPeersRows(plan.evictedPeers ?? [])];
+    return await open({ ...directory, options: { ...options, bootstrapRows } });
+  } catch (error) {
+    throw toBootError(options, error);
   } finally {
     lock?.release();
   }
 }
 
-/** Opens or creates the files of a member. It may wait for other machines. @throws BootError with one line for the operator. */
+/** Takes these three steps once, for tests and for the crash explorer. Their directories do not change during a wait. */
 export async function openMember(options: MemberOptions, ports: MemberPorts): Promise<MemberStorage> {
-  checkAttributes(options);
-  try {
-    const stored = options.isNameDefault === true ? await storedMember(options, ports) : undefined;
-    return await openOrWait(stored?.name ? { ...options, name: stored.name } : options, startPortsOf(options, ports));
-  } catch (error) {
-    if (!(error instanceof DirectoryChanged) || ports.peers?.isOutdated !== undefined)
-      throw toBootError(options, error);
-    ports.logger.log("warn", error.message, { "data-dir": options.dataDir });
-    return await openMember({ ...options, removedId: undefined, leaving: undefined }, ports);
-  }
+  const found = await openDirectory(options, ports, { kind: "process-start" });
+  if (found instanceof Storage) return found;
+  const event = await awaitAdmission(found, initialMachineState.memory, () => false);
+  invariant(event.kind === "admitted", "the directory has changed during the wait");
+  return await openAdmitted(event.admission);
 }

@@ -1,6 +1,8 @@
 /** What the steps of one start share. */
 import { deadlinesFor } from "@quorate/base";
-import { PeerRpcClient, type MemberOptions, type MemberPorts } from "@quorate/member";
+import { PeerRpcClient, type MemberOptions, type MemberPorts, type RestartCause } from "@quorate/member";
+
+export type StartCause = RestartCause | { readonly kind: "process-start" };
 
 export interface StartPorts extends MemberPorts {
   readonly rpc: PeerRpcClient;

@@ -45,7 +45,7 @@ export async function completeLog(options: MemberOptions, ports: StartPorts, ope
   // Only a log whose first entries were never fsynced has no term.
   const isUnfinished = hardState.term === 0;
   const isNew = options.initialClusterState === "new";
-  if (isUnfinished && entries.length === 0 && options.rejoin === true && ports.joiner === undefined) {
+  if (isUnfinished && entries.length === 0 && options.rejoin === true && ports.mode.kind !== "join") {
     // The first start may have joined a cluster, even with `--initial-cluster-state new`. Then it must not bootstrap one now.
     const plan = await planFirstStart(options, ports).catch(() => undefined);
     if (plan?.kind === "join" && plan.memberId === memberId) return { ...opened, remotes: plan.remotes };

@@ -5,9 +5,7 @@ import {
   callersMax,
   clusterOf,
   clustersIn,
-  type Handshake,
   handshakeSchema,
-  type IdleCondition,
   isOfOtherService,
   type JoinerInfo,
   type LeaseAnswer,
@@ -22,34 +20,19 @@ import {
   type WaitingHost,
   type WaitingReport,
 } from "@quorate/member";
-import { fromJson, type RemoteMember, type RemovalMarker, toJson, whyNoQuarantine } from "@quorate/datadir";
+import { type FormerMember, fromJson, type RemoteMember, toJson, whyNoQuarantine } from "@quorate/datadir";
 import { isAtOneOf } from "./belonging.ts";
 import { hasClusterVersion } from "./bootstrap.ts";
+import type { MachineMemory } from "./machine-state.ts";
 import type { PeersFacts } from "./peers-decision.ts";
 import { Reservations } from "./reservations.ts";
 import type { StartPorts } from "./start-ports.ts";
-
-export interface IdleDirectory extends Partial<RemovalMarker> {
-  readonly condition: IdleCondition;
-  /** Describes the condition to the operator. */
-  readonly text: string;
-  /** See `PeersFacts`. */
-  readonly leaving?: Handshake;
-}
-
-export const emptyDirectory: IdleDirectory = { condition: "empty", text: "it is empty" };
+import type { IdleDirectory } from "./vacant-directory.ts";
 
 /** The directory of a machine that waits. */
 export interface WatchedDirectory extends IdleDirectory {
   /** Looks at the disk again. True if the condition may no longer hold, for example after a volume was mounted. */
   hasChanged(): boolean;
-}
-
-/** The wait has ended, because the directory must be judged again. */
-export class DirectoryChanged extends Error {
-  constructor(message = "the data directory has changed while this machine waited; reading it again") {
-    super(message);
-  }
 }
 
 const notQuorateStart: AdminResponse = {
@@ -69,6 +52,10 @@ export class WaitingMachine implements WaitingHost {
   /** Handles the admin calls of `quorate init`. Undefined unless the machine runs `quorate start`. */
   readonly reservations: Reservations | undefined;
   readonly directory: WatchedDirectory;
+  /** See `MachineMemory`. */
+  removed: FormerMember | undefined;
+  readonly #peers: PeersPort | undefined;
+  readonly #hasServed: boolean;
   readonly #options: MemberOptions;
   readonly #ports: StartPorts;
   #token: string | undefined;
@@ -80,14 +67,15 @@ export class WaitingMachine implements WaitingHost {
   /** The URLs of members that have called here, or that a former member knew. `--peers` may not have them. */
   #callers: readonly string[];
 
-  constructor(options: MemberOptions, ports: StartPorts, directory: WatchedDirectory) {
+  constructor(options: MemberOptions, ports: StartPorts, directory: WatchedDirectory, memory?: MachineMemory) {
     this.#options = options;
     this.#ports = ports;
     this.#callers = directory.seedPeers ?? [];
     this.directory = directory;
-    if (ports.peers?.memory !== undefined && directory.leaving === undefined)
-      ports.peers.memory.removed = directory.former ?? ports.peers.memory.removed;
-    this.reservations = ports.peers && new Reservations(options, ports, ports.peers);
+    this.removed = memory?.removed;
+    this.#hasServed = memory?.hasServed === true;
+    this.#peers = ports.mode.kind === "start" ? ports.mode.peers : undefined;
+    this.reservations = this.#peers && new Reservations(options, ports, this.#peers);
   }
 
   /** Names this process, so that others can check that they reach it. */
@@ -98,11 +86,12 @@ export class WaitingMachine implements WaitingHost {
 
   get joiner(): JoinerInfo {
     const { name, advertisePeerUrls: peerUrls, reserve } = this.#options;
-    const { peers } = this.#ports;
+    const peers = this.#peers;
     const start = peers && {
       token: this.token,
-      former: this.directory.former ?? peers.memory?.removed,
-      rejoinsRemoved: peers.rejoinsRemoved,
+      former: this.directory.former ?? this.removed,
+      // A member that is removed while it runs is about to be stopped, and must not undo its removal.
+      rejoinsRemoved: peers.rejoinsRemoved && !this.#hasServed,
       obstacle:
         this.directory.condition === "empty" ? undefined : whyNoQuarantine(this.#ports.disk, this.#options.dataDir),
       isLeaving: this.directory.leaving !== undefined,
@@ -114,7 +103,7 @@ export class WaitingMachine implements WaitingHost {
   async listen(): Promise<void> {
     if (this.#listening !== undefined) return;
     // `quorate init` must learn the seed peers from the first report on.
-    this.#seedPeers = (await this.#ports.peers?.seedPeers()) ?? [];
+    this.#seedPeers = (await this.#peers?.seedPeers()) ?? [];
     this.#listening = await this.#ports.listen?.(this);
   }
 
@@ -165,8 +154,7 @@ export class WaitingMachine implements WaitingHost {
     const reports = (await this.#unlessDecided(() => this.#askSeedPeers(peers))) ?? [];
     const reservedId = this.reservations?.reservation && clusterOf(this.reservations.reservation).clusterId;
     // With `quorate init`, an operator has named this machine for the new cluster.
-    if (peers.memory !== undefined && clustersIn(reports).some(({ clusterId }) => clusterId === reservedId))
-      peers.memory.removed = undefined;
+    if (clustersIn(reports).some(({ clusterId }) => clusterId === reservedId)) this.removed = undefined;
     return {
       line: "start",
       condition: this.directory.condition,

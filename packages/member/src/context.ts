@@ -74,7 +74,7 @@ export class RunningContext implements MemberContext {
     this.scheduler = ports.scheduler;
     this.logger = ports.logger;
     this.peerRpc = ports.peerRpc;
-    this.cloneGuard = new CloneGuard(storage, ports.peers !== undefined, fail);
+    this.cloneGuard = new CloneGuard(storage, ports.mode.kind === "start", fail);
     this.rpc = new PeerRpcClient(ports, deadlinesFor(options), this.cloneGuard, () => this.membership.list());
     this.observer = ports.observer;
     const guarded = new GuardedLink(link);

@@ -11,6 +11,7 @@ export {
 } from "./identity/handshake/divergence.ts";
 export { branchOutcomeOf, isRecoverySplit } from "./identity/split-brain/decide.ts";
 export { keysText, writesText } from "./identity/split-brain/divergent-writes.ts";
+export { silentMemberListener } from "./listener.ts";
 export { Member } from "./member.ts";
 export type { ChangeCaller } from "./membership/3-proposal/change-queue.ts";
 export { drainLimitMs } from "./membership/3-proposal/removal-notice.ts";
@@ -31,6 +32,8 @@ export type {
   PromoteAnswer,
   RecoverySettings,
   RemoteCluster,
+  RemovedMember,
+  StartMode,
   WaitingHost,
 } from "./options.ts";
 export type { Branch, DivergentWrites } from "./peer-rpc/branch.ts";
@@ -70,4 +73,4 @@ export { type Author, newAuthor, type Proposer } from "./requests/author.ts";
 export { patientCaller } from "./requests/caller.ts";
 export type { Waiter } from "./requests/pending-proposals.ts";
 export type { ReadWaiter } from "./requests/reads.ts";
-export type { MemberStopReason } from "./stop-reason.ts";
+export type { MemberStopReason, RestartCause } from "./stop-reason.ts";

@@ -45,7 +45,8 @@ import type { Isolation } from "./requests/isolation.ts";
 import { OtherQuorum } from "./requests/other-quorum.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
-import { stayingUp, type MemberStopReason } from "./stop-reason.ts";
+import type { MemberListener } from "./listener.ts";
+import type { MemberStopReason } from "./stop-reason.ts";
 
 /** One member of a cluster, without network code: Raft, log, state, and changes of members. */
 export class Member {
@@ -86,41 +87,23 @@ export class Member {
   readonly #storage: Storage;
   readonly #parts: MemberParts;
   readonly #incoming: IncomingMessages;
-  /** Called after a removal, when this member stops serving clients. It still runs until the others know about it. */
-  onRetired: (() => void) | undefined;
-  /** Called before a removal is proposed, which may still fail. The result must resolve within an election timeout. */
-  onLeaving: (() => Promise<void>) | undefined;
-  /** Called as soon as this member knows that it was removed. */
-  onRemoved: (() => void) | undefined;
-  /** Called at each heartbeat interval while the member runs. */
-  onTick: (() => void) | undefined;
-  readonly #onStop: (reason: MemberStopReason) => void;
+  readonly #listener: MemberListener;
 
-  /**
-   * @param storage must be open. The member closes it.
-   * @param onStop called once if the member stops by itself. The caller must still call `stop`.
-   */
-  constructor(
-    options: MemberOptions,
-    ports: MemberPorts,
-    storage: Storage,
-    link: PeerLink,
-    onStop: (reason: MemberStopReason) => void,
-  ) {
+  /** @param storage must be open. The member closes it. */
+  constructor(options: MemberOptions, ports: MemberPorts, storage: Storage, link: PeerLink, listener: MemberListener) {
     this.options = options;
     this.id = storage.memberId;
     this.clusterId = storage.clusterId;
     this.#storage = storage;
-    this.#onStop =
-      ports.peers === undefined ? onStop : stayingUp(ports, storage, () => this.identity.lastHandshake(), onStop);
+    this.#listener = listener;
     this.txnResponses = new MemoryBudget(options.memory.txnResponses);
     this.pool = new MemoryPool(options.memory.pool, options.requestBytesMax);
     const watchMemory = { watches: this.pool.watches, eventBytesMax: options.memory.watchEvents };
     this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), watchMemory);
     const parts = new MemberParts(options, ports, storage, link, {
-      onRemoved: () => this.onRemoved?.(),
+      onRemoved: () => listener.onRemoved(),
       onRetired: () => this.#retire(),
-      onLeaving: async () => await this.onLeaving?.(),
+      onLeaving: () => listener.onLeaving(),
       onDone: (known) => this.#stopItself({ kind: "removed", known }),
       onFatal: (error) => this.#fatal(error),
       onSelfStop: (reason) => this.#stopItself(reason),
@@ -338,7 +321,7 @@ export class Member {
       lessor.tick();
       snapshots.onTick();
       leadership.onTick(writer.syncStartedMs);
-      this.onTick?.();
+      this.#listener.onTick();
     });
   }
 
@@ -458,7 +441,7 @@ export class Member {
   #stopItself(reason: MemberStopReason): void {
     if (this.#stopped) return;
     this.#halt();
-    this.#onStop(reason);
+    this.#listener.onStop(reason);
   }
 
   #halt(): void {
@@ -473,7 +456,7 @@ export class Member {
   #retire(): void {
     this.#parts.changes.onRetired();
     this.#endService();
-    this.onRetired?.();
+    this.#listener.onRetired();
   }
 
   /** Fails all current and later requests of clients. */

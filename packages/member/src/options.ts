@@ -12,8 +12,6 @@ import type {
 
 /** Settings of a member. Durations are in milliseconds, sizes in bytes. */
 export interface MemberOptions extends StorageOptions, ProfileOptions {
-  /** Nobody has typed `name`, so a stored name outranks it. Run the member with the `options` of its `Storage`. */
-  readonly isNameDefault?: boolean;
   readonly advertiseClientUrls: readonly string[];
   readonly initialClusterState: "new" | "existing";
   /** The first start does not wait until every member of `initialCluster` has answered. */
@@ -39,12 +37,8 @@ export interface MemberOptions extends StorageOptions, ProfileOptions {
   readonly ignoreOpenPorts?: boolean;
   /** With `forceNewCluster`: raises the revision, and marks all older ones as compacted. */
   readonly jumpRevision?: boolean;
-  /** The member of this directory was removed, and the cluster waits for this machine again. */
-  readonly removedId?: MemberId | undefined;
-  /** The cluster continues from this member. */
-  readonly recovery?: RecoverySettings;
-  /** The member of this directory has just stopped to join the branch at `urls`. `handshake` is its last handshake, as JSON. */
-  readonly leaving?: { readonly handshake: string; readonly urls: readonly string[] } | undefined;
+  /** The failure domain of this member. Undefined or empty: it is a zone of its own. */
+  readonly zone?: string;
   /** Replaces this member by a new one if the cluster knows another disk for it. */
   readonly rejoin?: boolean;
   /** For advice: the flags with which `quorate recover` reaches the peer ports from this machine. */
@@ -77,13 +71,18 @@ export interface RecoverySettings {
 /** The interfaces through which a member uses the outside world. */
 export interface MemberPorts extends StoragePorts {
   readonly peerRpc: PeerRpcPort;
-  readonly joiner?: Joiner;
-  readonly peers?: PeersPort;
+  readonly mode: StartMode;
   /** Opens the ports of a machine that runs no member yet. */
   readonly listen?: (host: WaitingHost) => Promise<{ close(): Promise<void> }>;
   /** Called in each round of a bootstrap that waits for listed members. Its ports are open by then. */
   readonly onMissingMembers?: (missing: MissingMembers) => void;
 }
+
+/** How a machine finds its cluster: by etcd's flags, by `quorate join`, or by `quorate start`. */
+export type StartMode =
+  | { readonly kind: "flags" }
+  | { readonly kind: "join"; readonly joiner: Joiner }
+  | { readonly kind: "start"; readonly peers: PeersPort };
 
 /** The members in `--initial-cluster` that have not answered. */
 export interface MissingMembers {
@@ -94,12 +93,8 @@ export interface MissingMembers {
 
 /** `quorate start`: the member finds its cluster through seed peers, and never bootstraps one by itself. */
 export interface PeersPort {
-  /** A removed member applies like a new machine, instead of staying out. */
+  /** A removed member applies like a new machine, instead of staying out. Not after this process has served clients. */
   readonly rejoinsRemoved?: boolean;
-  /** Lasts as long as the process. It keeps a removed member out, also after its files were deleted. */
-  readonly memory?: { removed?: { readonly clusterId: bigint; readonly id: MemberId } | undefined };
-  /** Tells whether the caller must choose the options again. With it, each change ends `openMember` with `DirectoryChanged`. */
-  isOutdated?(): boolean;
   /** The hosts in `--peers`, as they were written. */
   readonly hosts?: readonly string[];
   /** Returns the peer URLs that `--peers` stands for now. Never rejects. */
@@ -134,6 +129,14 @@ export interface Joiner {
   }): Promise<(RemoteCluster & { readonly memberId: MemberId }) | { readonly waitsFor: string }>;
   /** Returns the members, for a log that has no entries yet. */
   members(): Promise<readonly RemoteMember[]>;
+  /** Tells whether the cluster that has removed this member waits for this machine again. False if it does not answer. */
+  isAddedAgain(clusterId: bigint, removed: RemovedMember): Promise<boolean>;
+}
+
+export interface RemovedMember {
+  readonly id: MemberId;
+  /** Whether this process has served clients. Otherwise it was started after the removal, or has never caught up. */
+  readonly hasServed: boolean;
 }
 
 /** A database that is being sent to another member. Always call `close` at the end. */

@@ -164,9 +164,9 @@ export class MemberParts implements LoopParts {
     this.addressChange = new AddressChange(context, this.changeRequests, this.peers);
     const onStop = (reason: SelfStop): void => listener.onSelfStop(reason);
     this.commandLine =
-      ports.peers === undefined
-        ? new FlagComparison(context)
-        : new SeedPeerWatch(context, ports.peers, this.addressChange, onStop);
+      ports.mode.kind === "start"
+        ? new SeedPeerWatch(context, ports.mode.peers, this.addressChange, onStop)
+        : new FlagComparison(context);
     this.recovery = new RecoveryHandler(context, this.requests, onStop);
     this.extensionState = new ExtensionStateController(context, this.requests);
     this.publisher = new AttributePublisher(
@@ -175,7 +175,7 @@ export class MemberParts implements LoopParts {
       this.leadership,
       () => this.extensionState.extensionChange(),
       // `quorate start` records its address through `SeedPeerWatch`.
-      async () => (ports.peers === undefined ? await recordRestoredUrl(context, this.changeRequests) : undefined),
+      async () => (ports.mode.kind === "start" ? undefined : await recordRestoredUrl(context, this.changeRequests)),
     );
     this.clusterVersion = new ClusterVersionMonitor(context, this.requests);
     this.downgrade = new DowngradeMonitor(context, this.requests);

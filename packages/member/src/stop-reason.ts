@@ -1,14 +1,29 @@
-import { DiskError } from "@quorate/base";
-import { type Storage, toJson, writeRemovalMarker } from "@quorate/datadir";
+import type { MemberId } from "@quorate/base";
 import type { Handshake } from "./peer-rpc/handshake.ts";
-import type { MemberOptions, MemberPorts } from "./options.ts";
+import type { RecoverySettings } from "./options.ts";
+
+/** Why a process starts a member again. */
+export type RestartCause =
+  /** The cluster has removed the member of `quorate start`. The machine waits until it is added again. */
+  | { readonly kind: "removed" }
+  /** The cluster has removed the member of `quorate join`, and waits for this machine again. */
+  | { readonly kind: "added-again"; readonly removedId: MemberId }
+  /** `--rejoin` has marked a directory without writes of clients, which the next start discards. */
+  | { readonly kind: "discarded" }
+  /** The member has stopped serving for another branch. The restart closes the connections of its clients. */
+  | { readonly kind: "stopped-serving" }
+  /** The member has stopped to join the branch at `urls`. `handshake` is its last one. */
+  | { readonly kind: "leaving-branch"; readonly handshake: Handshake; readonly urls: readonly string[] }
+  /** `quorate recover` trusts the copy of this member. With `recovery`, the cluster continues from it. */
+  | { readonly kind: "recovery"; readonly recovery: RecoverySettings | undefined }
+  /** The name, the address, a mount or the files of the machine have changed. */
+  | { readonly kind: "machine-changed" };
 
 /** Why a member stops for another disk or timeline. */
 export type SelfStop =
-  /** `isFinal`: the member was removed, so a supervisor must not start it again. */
+  /** `isFinal`: the member was removed, so a service manager must not start it again. */
   | { readonly kind: "conflict"; readonly message: string; readonly isFinal: boolean }
-  /** The process starts the member again, for example as a new one. `once` applies to that start only. */
-  | { readonly kind: "rejoin"; readonly once?: Partial<MemberOptions> };
+  | { readonly kind: "restart"; readonly cause: RestartCause };
 
 /** Why a member stopped by itself. */
 export type MemberStopReason =
@@ -16,41 +31,3 @@ export type MemberStopReason =
   | { readonly kind: "removed"; readonly known: boolean }
   | { readonly kind: "fatal"; readonly error: unknown }
   | SelfStop;
-
-type OnStop = (reason: MemberStopReason) => void;
-
-const isDeleted = (error: unknown): boolean => error instanceof DiskError && ["ENOENT", "ESTALE"].includes(error.code);
-
-/** With `quorate start`, the process outlives a member that was removed. It then waits to join again. */
-export function stayingUp(
-  { disk, logger, peers }: MemberPorts,
-  storage: Storage,
-  lastHandshake: () => Handshake,
-  onStop: OnStop,
-): OnStop {
-  const { dataDir, name, advertisePeerUrls } = storage.options;
-  return (reason) => {
-    const isEnded = reason.kind === "conflict" ? reason.isFinal : reason.kind === "removed";
-    // A script may delete the files while the removed member is still stopping.
-    const isCleared =
-      reason.kind === "fatal" && isDeleted(reason.error) && storage.stateMachine.membership.isRemoved(storage.memberId);
-    if (!isEnded && !isCleared) return onStop(reason);
-    const former = { clusterId: storage.clusterId, id: storage.memberId };
-    if (peers?.memory !== undefined) peers.memory.removed = former;
-    // The others may still need the vote of this member.
-    if (reason.kind === "removed" && !reason.known) return onStop({ kind: "rejoin" });
-    logger.log("warn", "the cluster has gone on without this member; its files are kept", { "data-dir": dataDir });
-    const { stateMachine, remotes } = storage;
-    const seedPeers = [...stateMachine.membership.list(), ...remotes].flatMap(({ peerUrls }) => peerUrls);
-    writeRemovalMarker(disk, dataDir, {
-      former,
-      seedPeers,
-      handshake: toJson(lastHandshake()),
-      own: { name, peerUrls: advertisePeerUrls },
-    }).then(
-      () => onStop({ kind: "rejoin" }),
-      // After an exit, a supervisor would start a process that knows of no removal.
-      (error: unknown) => onStop(isDeleted(error) ? { kind: "rejoin" } : { kind: "fatal", error }),
-    );
-  };
-}

@@ -59,11 +59,11 @@ function run<T>(operation: string, path: string, body: () => T): T {
 export class NodeDisk implements Disk {
   readonly #open: Set<number> = new Set();
   readonly #running: RunningOperations = new RunningOperations();
-  #onNoFlock: (() => void) | undefined;
+  /** Called once if this system has no `flock`, so that locks keep out Quorate but not etcd. */
+  onNoFlock: (() => void) | undefined;
 
-  /** @param onNoFlock called once if this system has no `flock`, so that locks keep out Quorate but not etcd. */
   constructor(onNoFlock?: () => void) {
-    this.#onNoFlock = onNoFlock;
+    this.onNoFlock = onNoFlock;
   }
 
   open(path: string, how: OpenMode, mode = 0o600): DiskFile {
@@ -178,8 +178,8 @@ export class NodeDisk implements Disk {
   async #lock(path: string, descriptor: number): Promise<FileLock | undefined> {
     try {
       return await lockPath(path, descriptor, () => {
-        this.#onNoFlock?.();
-        this.#onNoFlock = undefined;
+        this.onNoFlock?.();
+        this.onNoFlock = undefined;
       });
     } catch (error) {
       throw diskError("lock", path, error);

@@ -25,8 +25,8 @@ export class PinnedDisk extends NodeDisk {
   #replaced: string | undefined;
 
   /** @param directories need not exist yet. */
-  constructor(directories: readonly string[], onNoFlock?: () => void) {
-    super(onNoFlock);
+  constructor(directories: readonly string[]) {
+    super();
     this.#chains = directories.map((path) => withParents(resolve(path)));
     this.#pin();
   }

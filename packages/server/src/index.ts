@@ -5,14 +5,6 @@ export { authVariableIn } from "./auth/required-auth.ts";
 export { warnOfNoFlock } from "./boot/directory-warnings.ts";
 export { hasWalFiles } from "./boot/member-options.ts";
 export type { ServerOverrides } from "./boot/overrides.ts";
-export type {
-  JoinParts,
-  RemovedMember,
-  ServerJoiner,
-  StartAttempt,
-  StartHooks,
-  Supervised,
-} from "./boot/start-hooks.ts";
 export { ownMetrics } from "./metrics/own-metrics.ts";
 export { localAddress } from "./network/local-address.ts";
 export { createPeerQueries } from "./network/peer-queries.ts";

@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Disk, hexId, LogLimit, type MemberId, type TaskGroup } from "@quorate/base";
-import type { ClusterKeyCheck } from "@quorate/machine";
+import { LogLimit, type MemberId, type TaskGroup } from "@quorate/base";
+import type { ClusterKeyCheck, MemberSetup } from "@quorate/machine";
 import { Member, type MemberPorts, type MemberStopReason, shutdownLimits } from "@quorate/member";
-import { whyNoQuarantine } from "@quorate/datadir";
 import { checkConnection, peerMemory, PeerTransport, statusCaller } from "@quorate/peer";
 import { peerConnectionsMax, processors, type ZapLogger } from "@quorate/platform";
 import type { ServerConfig } from "@quorate/config";
@@ -11,9 +10,8 @@ import type { AuditOutput } from "./audit/audit-output.ts";
 import { admitHttpAdmin } from "./auth/login.ts";
 import { Passwords, startPasswordThread } from "./auth/passwords.ts";
 import { Users } from "./auth/users.ts";
-import { openServerParts, type ServerParts } from "./boot/open-parts.ts";
+import { checkOpenedMember, findOptions, openServerPorts, type ServerParts } from "./boot/open-parts.ts";
 import type { ServerOverrides } from "./boot/overrides.ts";
-import type { StartAttempt, ServerJoiner } from "./boot/start-hooks.ts";
 import type { OpenStreams } from "./calls/open-streams.ts";
 import { Refusals } from "./calls/refusals/refusals.ts";
 import { FileLoss } from "./disk/file-loss.ts";
@@ -77,10 +75,10 @@ export class QuorateServer {
   #transfer: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor(
-    config: ServerConfig,
-    logger: ZapLogger,
-    {
+  private constructor(parts: ServerParts, onStop: (reason: MemberStopReason) => void) {
+    const {
+      config,
+      logger,
       options,
       ports,
       storage,
@@ -92,17 +90,14 @@ export class QuorateServer {
       jwt,
       overrides,
       clusterKeyCheck,
-      lateCheck,
-    }: ServerParts,
-    onStop: (reason: MemberStopReason) => void,
-  ) {
+    } = parts;
     this.config = config;
     this.#logger = logger;
     this.#metrics = metrics;
     this.#slowness = slowness;
     this.#access = access;
     this.#clusterKeyCheck = clusterKeyCheck;
-    this.#lateCheck = lateCheck;
+    this.#lateCheck = parts.lateCheck;
     this.#audit = overrides.audit;
     const host = new MemberPeerHost({
       memberId: storage.memberId,
@@ -132,7 +127,21 @@ export class QuorateServer {
       limits: { connectionsMax: peerConnectionsMax(), ...peerMemory(options.memory) },
       ...dial,
     });
-    this.member = new Member(options, ports, storage, metrics.snapshots.watching(this.#transport), onStop);
+    this.member = new Member(options, ports, storage, metrics.snapshots.watching(this.#transport), {
+      onLeaving: () => this.#drain.begin(),
+      // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
+      onRemoved: () => {
+        this.#isRemoved = true;
+        this.#status.stop();
+        this.#listeners.close(removedGraceMs).catch((error: unknown) => onStop({ kind: "fatal", error }));
+      },
+      onRetired: () => undefined,
+      onStop,
+      onTick: () => {
+        stalls.onTick();
+        this.#status.onTick();
+      },
+    });
     this.#users = new Users(this.member, jwt, config.clientTls.clientCertAuth);
     const threads = Math.min(processors().usable, passwordThreadsMax);
     this.#passwords = new Passwords(
@@ -167,10 +176,6 @@ export class QuorateServer {
         return () => this.#listeners.resume();
       },
     });
-    this.member.onTick = () => {
-      stalls.onTick();
-      this.#status.onTick();
-    };
     const router = new Router({
       member: this.member,
       logger: new LogLimit(logger, ports.clock),
@@ -208,15 +213,8 @@ export class QuorateServer {
       ? new JsonGateway(this.#listeners.grpc, commonNameRule, config.maxTxnOps)
       : undefined;
     this.#certificates.start();
-    // A removed member keeps running until the other members know of the removal. Its clients are disconnected at once.
-    this.member.onRemoved = () => {
-      this.#isRemoved = true;
-      this.#status.stop();
-      this.#listeners.close(removedGraceMs).catch((error: unknown) => onStop({ kind: "fatal", error }));
-    };
     this.#streams = this.#register(ports, overrides, tls, refused, onStop);
     this.#drain = new RemovalDrain(this.member, { listeners: this.#listeners, streams: this.#streams, logger });
-    this.member.onLeaving = () => this.#drain.begin();
     this.#listeners.onClosing = () => {
       this.#drain.stop();
       this.#streams.close();
@@ -261,43 +259,33 @@ export class QuorateServer {
   }
 
   /**
-   * Opens the data directory, and starts the member and the listeners for peers and metrics. Call `serveClients` to
-   * accept clients.
+   * Prepares one start of a member for the supervisor. Its `start` opens the listeners for peers and metrics. Call
+   * `serveClients` to accept clients.
    *
-   * @param onStop called once if the member stops by itself.
    * @throws BootError or the listener's error, one line for the operator.
    */
-  static start(
+  static async setUp(
     config: ServerConfig,
     logger: ZapLogger,
-    onStop: (reason: MemberStopReason) => void,
-    overrides: ServerOverrides = {},
-  ): Promise<QuorateServer> {
-    const attempt = ({ disk, isChanged, ...given }: StartAttempt): Promise<QuorateServer> => {
-      const once = isChanged ? undefined : overrides.once;
-      return QuorateServer.#start(given.config, logger, given.onStop, { disk, ...overrides, once }, given.hold);
+    overrides: ServerOverrides,
+  ): Promise<MemberSetup<QuorateServer>> {
+    const parts = await openServerPorts(config, logger, overrides);
+    let isNew = false;
+    return {
+      ports: parts.ports,
+      options: async (isFirst) => {
+        const found = await findOptions(parts, isFirst);
+        ({ isNew } = found);
+        return found.options;
+      },
+      start: async (opened, onStop) =>
+        await QuorateServer.#start(await checkOpenedMember(parts, { ...opened, isNew }), onStop),
     };
-    return (
-      overrides.hooks?.supervise?.(logger, onStop, attempt) ?? QuorateServer.#start(config, logger, onStop, overrides)
-    );
   }
 
-  static async #start(
-    config: ServerConfig,
-    logger: ZapLogger,
-    onStop: (reason: MemberStopReason) => void,
-    overrides: ServerOverrides,
-    hold?: StartAttempt["hold"],
-  ): Promise<QuorateServer> {
-    const parts = await openServerParts(config, logger, overrides, hold);
-    const { ports, storage, dial, joiner } = parts;
-    const server: QuorateServer = new QuorateServer(config, logger, parts, (reason) => {
-      if (reason.kind !== "removed" || joiner === undefined) return onStop(reason);
-      server.#mayReturn(joiner, ports.disk).then(
-        (returns) => onStop(returns ? { kind: "rejoin", once: { removedId: storage.memberId } } : reason),
-        (error: unknown) => onStop({ kind: "fatal", error }),
-      );
-    });
+  static async #start(parts: ServerParts, onStop: (reason: MemberStopReason) => void): Promise<QuorateServer> {
+    const { config, logger, overrides, ports, storage, dial } = parts;
+    const server = new QuorateServer(parts, onStop);
     try {
       server.#peerPort = await listenToPeers(server.#transport, server.member, config, logger);
       await server.#listeners.openMetrics();
@@ -313,20 +301,6 @@ export class QuorateServer {
     server.#backgroundJobs = startBackgroundJobs(server.member, config, { clock: ports.clock, logger, dial });
     overrides.onStarted?.();
     return server;
-  }
-
-  /** Tells whether the cluster waits for this machine again after its removal, and the old files can be quarantined. */
-  async #mayReturn(joiner: ServerJoiner, disk: Disk): Promise<boolean> {
-    const { id, clusterId, options } = this.member;
-    const isAdded = await joiner.isAddedAgain(clusterId, { id, hasServed: this.#hasServed });
-    if (!isAdded || this.#closing !== undefined) return false;
-    const obstacle = whyNoQuarantine(disk, options.dataDir);
-    const outcome = obstacle === undefined ? "it starts again" : `it cannot quarantine its old files: ${obstacle}`;
-    this.#logger.log("warn", `join: this member was removed and added again; ${outcome}`, {
-      "removed-member-id": hexId(id),
-      "data-dir": options.dataDir,
-    });
-    return obstacle === undefined;
   }
 
   /**
@@ -357,8 +331,8 @@ export class QuorateServer {
     return { client: this.#listeners.port, peer: this.#peerPort };
   }
 
-  get isClosing(): boolean {
-    return this.#closing !== undefined;
+  get hasServed(): boolean {
+    return this.#hasServed;
   }
 
   isConnected(id: MemberId): boolean {

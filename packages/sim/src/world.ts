@@ -307,6 +307,7 @@ export class World implements NodeWorld, NodeWatcher {
    */
   mayRestart(node: SimNode): boolean {
     if (node.downReason === undefined || node.downReason === "new" || node.isRetired) return false;
+    if (node.downReason === "restarting") return false;
     return node.downReason !== "removed" || node.removalUnconfirmed;
   }
 

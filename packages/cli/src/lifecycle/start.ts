@@ -1,6 +1,6 @@
 /** The command `quorate start`. */
 import { runServer } from "@quorate/daemon";
-import { startHooks, withWholePeers } from "@quorate/daemon/start";
+import { startLauncher, withWholePeers } from "@quorate/daemon/start";
 import { printHelp } from "../help-output.ts";
 import { memberUsage } from "../member-usage.ts";
 import { processStreams } from "../process-streams.ts";
@@ -33,7 +33,7 @@ The other flags of 'quorate --help' apply too, but not --initial-cluster. These 
 /** @param args the arguments after `start`. Returns the exit code. */
 export async function runStart(args: readonly string[]): Promise<number> {
   if (!args.some((arg) => /^--?h(elp)?$/.test(arg)))
-    return await runServer(withWholePeers(args), process.env, memberUsage("quorate start"), startHooks());
+    return await runServer(withWholePeers(args), process.env, memberUsage("quorate start"), startLauncher);
   printHelp(processStreams, usage);
   return 0;
 }

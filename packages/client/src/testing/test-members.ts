@@ -128,7 +128,7 @@ export class TestMembers {
       },
     });
     this.#served.set(member, served);
-    member.onRetired = () => net.stop(name);
+    cluster.node(name).listener.onRetired = () => net.stop(name);
     net.servers.set(name, {
       unary: (call) => serveUnary(served, call),
       stream: (stream) => serveStream(served, stream),

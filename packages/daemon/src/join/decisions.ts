@@ -1,7 +1,7 @@
 /** Decides what `quorate join` may do. Its command line stays in a service file, so it can be years old. */
 import { isAddition, isRunning, knownEditsOf, type MemberHealth, type Operation } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
-import type { RemovedMember } from "@quorate/server";
+import type { RemovedMember } from "@quorate/member";
 
 export interface JoinFacts {
   /** The name and the sorted peer URLs of this machine. */

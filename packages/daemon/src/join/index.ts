@@ -1,3 +1,3 @@
 // An entry of its own, so that a member that does not join loads no client.
 export { type ClusterJoinRequest, tlsOf } from "./joiner.ts";
-export { joinHooks } from "./quorate-join.ts";
+export { joinLauncher } from "./quorate-join.ts";

@@ -16,7 +16,7 @@ import {
   stateOfOperation,
   survivesLess,
 } from "@quorate/api";
-import { errorText, hexId, type MemberId } from "@quorate/base";
+import { errorText, hexId, type MemberId, type Logger } from "@quorate/base";
 import {
   Client,
   ClientError,
@@ -28,9 +28,8 @@ import {
   type User,
 } from "@quorate/client";
 import { BootError, type RemoteMember } from "@quorate/datadir";
-import type { Joiner, RemoteCluster } from "@quorate/member";
+import type { Joiner, RemoteCluster, RemovedMember } from "@quorate/member";
 import { pemText, readBytes } from "@quorate/platform";
-import type { JoinParts, RemovedMember, ServerJoiner } from "@quorate/server";
 import type { ServerConfig } from "@quorate/config";
 import { isAddedAgain, type JoinFacts, laterNamesake, sharesUrl } from "./decisions.ts";
 
@@ -39,6 +38,12 @@ export interface ClusterJoinRequest {
   readonly replace: string | undefined;
   readonly isLearner: boolean;
   readonly user?: User | undefined;
+}
+
+/** What the server offers before its member exists. */
+interface JoinParts {
+  readonly config: ServerConfig;
+  readonly logger: Logger;
 }
 
 type Admission = RemoteCluster & { readonly memberId: MemberId };
@@ -83,7 +88,7 @@ const mayPass = (error: unknown): error is KvError | ClientError =>
   (error instanceof KvError && error.reason === "PEER_URL_UNREACHABLE" && error.details["late"] === "true") ||
   (isTemporary(error) && error.reason !== "PLAN_TAKES_QUORUM" && error.reason !== "LAST_VOTER");
 
-export class ClusterJoiner implements ServerJoiner {
+export class ClusterJoiner implements Joiner {
   readonly #request: ClusterJoinRequest;
   readonly #parts: JoinParts;
   readonly #peerUrls: readonly string[];

@@ -2,8 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { findFastest } from "@quorate/base";
 import { type Endpoint, parseEndpoint } from "@quorate/client";
-import { localAddressTo, type StartHooks, storedPeerUrl } from "@quorate/server";
 import type { ServerCommand } from "@quorate/config";
+import { localAddressTo, storedPeerUrl } from "@quorate/server";
+import { fixedSource, type Launcher } from "../launcher.ts";
 import { completeJoinFlags } from "./join-flags.ts";
 import { ClusterJoiner, type ClusterJoinRequest } from "./joiner.ts";
 
@@ -32,15 +33,21 @@ async function readWithAddress(
 }
 
 /** @param args the flags of the server. @throws EndpointError */
-export function joinHooks(request: ClusterJoinRequest, args: readonly string[]): StartHooks {
+export function joinLauncher(request: ClusterJoinRequest, args: readonly string[]): Launcher {
   const endpoints = request.endpoints.map((url) => parseEndpoint(url));
   const isTls = endpoints[0]?.tls === true;
   const hasPeerUrl = args.some((arg) => /^--?initial-advertise-peer-urls/.test(arg));
   return {
-    readCommand: (read) =>
-      readWithAddress(hasPeerUrl ? [] : endpoints, (address) =>
+    mode: "join",
+    launch: async (read) => ({
+      command: await readWithAddress(hasPeerUrl ? [] : endpoints, (address) =>
         read((flags) => completeJoinFlags(flags, address, isTls)),
       ),
-    joiner: (parts) => new ClusterJoiner(request, parts),
+      sourceOf: (config, logger, overrides) =>
+        fixedSource("join", config, logger, {
+          ...overrides,
+          modeOf: () => ({ kind: "join", joiner: new ClusterJoiner(request, { config, logger }) }),
+        }),
+    }),
   };
 }

@@ -2,9 +2,10 @@
 import { connect, isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { findFastest } from "@quorate/base";
+import type { HostPort } from "@quorate/machine";
 import { localNetworks } from "@quorate/platform";
 import { localAddressTo } from "@quorate/server";
-import { addressIn, isLoopback, ownAddress, type HostPort, type ResolvedHost } from "./own-address.ts";
+import { addressIn, isLoopback, ownAddress, type ResolvedHost } from "./own-address.ts";
 import { addressesOf } from "./seed-peers.ts";
 
 /** A round waits this long. A later answer counts in the next one. */

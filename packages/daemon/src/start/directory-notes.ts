@@ -10,8 +10,9 @@
 import { createHash } from "node:crypto";
 import { basename, join, resolve } from "node:path";
 import { errorText, type Logger, utf8Decode, utf8Encode } from "@quorate/base";
+import type { HostPort } from "@quorate/machine";
 import { makeDurableFolder, NodeDisk, readBytes, stateHome, syncName } from "@quorate/platform";
-import { isSameHost, type HostPort } from "./own-address.ts";
+import { isSameHost } from "./own-address.ts";
 
 export interface DirectoryNote {
   readonly file: string;

@@ -7,7 +7,7 @@ import { tcpUrlsOf } from "@quorate/server";
 import { goldenManifest, Scope, unpackGolden } from "../../../../tests/support/index.ts";
 import { noteDirectory } from "./directory-notes.ts";
 import { DirectorySearch } from "./directory-search.ts";
-import { MachineSettings } from "./machine-settings.ts";
+import { chooseSettings } from "./machine-settings.ts";
 
 const scope = new Scope();
 const seedPeers = tcpUrlsOf(goldenManifest("etcd-3.6", "single").member_list.members[0].peerURLs);
@@ -65,7 +65,7 @@ const peer = `${seedPeers[0].host}:${seedPeers[0].port}`;
 
 function start(...flags: string[]) {
   const args = ["--name=a", "--insecure", `--peers=${peer}`, `--listen-peer-urls=http://${peer}`, ...flags];
-  return MachineSettings.make((completeFlags) => readCommand(args, { completeFlags }));
+  return chooseSettings((completeFlags) => readCommand(args, { completeFlags }));
 }
 
 test("a note stops a start in another working directory, and the advised flag leads to the data", async () => {

@@ -2,12 +2,13 @@
 import { isIP } from "node:net";
 import { basename, resolve } from "node:path";
 import { DiskError, InvariantError } from "@quorate/base";
+import { hasMemberFiles, type HostPort } from "@quorate/machine";
 import { storedMember } from "@quorate/datadir";
 import { localAddresses, NodeClock, NodeDisk, realPath } from "@quorate/platform";
 import { tcpUrlsOf } from "@quorate/server";
 import { resolved } from "./address-search.ts";
 import { isSameName, lastNotes } from "./directory-notes.ts";
-import { isLoopback, type HostPort, type ResolvedHost } from "./own-address.ts";
+import { isLoopback, type ResolvedHost } from "./own-address.ts";
 import { type Candidate, ownDirectories } from "./own-directory.ts";
 
 const suffix = ".etcd";
@@ -21,10 +22,6 @@ function namesIn(path: string): string[] {
     throw error;
   }
 }
-
-/** Tells whether a directory has files of a member, or a reservation of `quorate init`. */
-export const hasFiles = (dataDir: string): boolean =>
-  ["member/snap", "member/wal", "founding"].some((part) => namesIn(`${dataDir}/${part}`).length > 0);
 
 export interface DirectoryQuestion {
   readonly name: string;
@@ -91,7 +88,7 @@ export class DirectorySearch {
       .map((one) => ({ path: resolve(one), name: basename(one, suffix), source: "working-directory" }) as const);
     const noted = lastNotes(question).map((one) => ({ ...one, source: "note" }) as const);
     const candidates = new Map<string, Candidate>();
-    for (const { path, name, source } of [...near, ...noted].filter((one) => hasFiles(one.path))) {
+    for (const { path, name, source } of [...near, ...noted].filter((one) => hasMemberFiles(disk, one.path))) {
       const hasOwnName = isSameName(question, question.name, name);
       if (candidates.has(realPath(path)) || (!hasOwnName && (isByName || !isNameDefault))) continue;
       const found = { path, hasOwnName, source };

@@ -2,6 +2,6 @@
 export { evictedHosts } from "./evicted-hosts.ts";
 export { settingsInFile } from "./file-settings.ts";
 export { type OpenedBackup, openInitBackup } from "./init-backup.ts";
-export { startHooks } from "./quorate-start.ts";
+export { startLauncher } from "./quorate-start.ts";
 export { withWholePeers } from "./seed-peers.ts";
 export { openToolPorts, type PeerAccess } from "./tool-ports.ts";

@@ -5,11 +5,7 @@
  * disk or `--peers` names it, or if another machine has answered a connection from it.
  */
 import { BlockList, isIP } from "node:net";
-
-export interface HostPort {
-  readonly host: string;
-  readonly port: number;
-}
+import type { HostPort } from "@quorate/machine";
 
 /** A host with its present addresses. */
 export interface ResolvedHost extends HostPort {

@@ -2,9 +2,10 @@
 import { isIP } from "node:net";
 import { settingItems } from "@quorate/base";
 import { hostName, isHost, localNetworks } from "@quorate/platform";
+import type { HostPort } from "@quorate/machine";
 import { type CompleteFlags, type GivenFlags, ValueError } from "@quorate/config";
 import { completeUrls, urlText } from "@quorate/server";
-import { isBehindNat, isLoopback, isPrivate, type HostPort } from "./own-address.ts";
+import { isBehindNat, isLoopback, isPrivate } from "./own-address.ts";
 import { parseSeedPeers } from "./seed-peers.ts";
 
 type Problem = ReturnType<CompleteFlags>;

@@ -148,6 +148,8 @@ export interface DirectoryFacts {
   readonly isBlank: boolean;
   /** This member's disk according to its database. */
   readonly published: Incarnation | undefined;
+  /** `quorate recover` has caused this start. */
+  readonly isRecovering: boolean;
 }
 
 export class IdentityFile {
@@ -185,7 +187,7 @@ export class IdentityFile {
   static async open(options: StorageOptions, ports: StoragePorts, facts: DirectoryFacts): Promise<IdentityFile> {
     const found = findRecord(options, ports, facts);
     const isFirstRun = facts.isBlank && found.isNew;
-    const record = withFlags(options, ports, found.record, isFirstRun);
+    const record = withFlags(options, ports, found.record, { isUnused: isFirstRun, isRecovering: facts.isRecovering });
     const file = new IdentityFile(options, ports, facts.walDir, record, isFirstRun);
     if (found.isNew || record.copy !== undefined || record !== found.record) await file.save({});
     else file.renew();
@@ -292,12 +294,11 @@ function withFlags(
   options: StorageOptions,
   { logger }: StoragePorts,
   record: DiskRecord,
-  isUnused: boolean,
+  { isUnused, isRecovering }: { readonly isUnused: boolean; readonly isRecovering: boolean },
 ): DiskRecord {
   const disk = record.copy === undefined ? record.disk : successorOf(record.disk, 0, []);
   const trusted = { ...record, disk, copy: undefined, floor: undefined };
-  if (options.forceNewCluster === true || options.isRecovering === true)
-    return { ...trusted, loss: undefined, isStopped: undefined };
+  if (options.forceNewCluster === true || isRecovering) return { ...trusted, loss: undefined, isStopped: undefined };
   if (options.trustCopy === true) {
     const waits = record.copy !== undefined || record.floor !== undefined;
     const effect = waits ? "this copy votes without waiting for the other members" : "this directory is no copy";

@@ -52,6 +52,8 @@ export interface OpeningSteps {
   readonly plan: BootstrapPlan | undefined;
   /** The command line names other machines. */
   readonly namesOthers: boolean;
+  /** `quorate recover` has caused this start. */
+  readonly isRecovering: boolean;
   afterLog(opened: OpenedLog): Promise<OpenedLog>;
   /** The members are known, and the keys are not read yet. @param lastWriteMs when the log was written last. */
   afterMembers(opened: OpenedLog, stateMachine: StateMachine, lastWriteMs: number): Promise<OpenedLog>;
@@ -158,6 +160,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     const { initial, appliedTerm } = initialState(opened, stateMachine);
     const logged = loggedState(opened, stateMachine);
     const identity = await IdentityFile.open(options, ports, {
+      isRecovering: steps.isRecovering,
       walDir,
       isBlank: (initial.entries.at(-1)?.term ?? initial.snapshotTerm) <= 1,
       published: publishedDisk(logged, opened.memberId),

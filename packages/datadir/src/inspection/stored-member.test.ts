@@ -47,17 +47,6 @@ test.each([
 });
 
 test.each([
-  [true, "m1"],
-  [false, "m1.lan"],
-])("a member that starts as m1.lan with isNameDefault=%s publishes the name %s", async (isNameDefault, name) => {
-  const { cluster, node } = await stopped();
-  node.overrides = { name: "m1.lan", isNameDefault };
-  const member = await cluster.boot("m1");
-  await cluster.clock.until(() => member.publisher.isPublished);
-  expect(member.stateMachine.membership.list()).toMatchObject([{ name }]);
-});
-
-test.each([
   ["/data", walDir, undefined],
   ["/empty", "/empty-log", undefined],
   ["/data", "/empty-log", expect.stringContaining("/empty-log has no log")],

@@ -1,23 +1,17 @@
 /** Runs an embedded member in this thread. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
 import { errorText } from "@quorate/base";
 import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quorate/client";
 import { diskErrorText } from "@quorate/datadir";
-import type { MemberStopReason as MemberStop } from "@quorate/member";
+import { type MachineExit, supervise } from "@quorate/machine";
 import { ZapLogger } from "@quorate/platform";
-import {
-  listenAsAdvertised,
-  QuorateServer,
-  type ServerOverrides,
-  type StartHooks,
-  startPasswordThread,
-} from "@quorate/server";
-import type { ServerConfig } from "@quorate/config";
-import { joinHooks, tlsOf } from "@quorate/daemon/join";
-import { startHooks } from "@quorate/daemon/start";
-import { configure, configureJoin } from "../configure.ts";
+import { flagsLauncher, type Launcher } from "@quorate/daemon";
+import { listenAsAdvertised, type QuorateServer, startPasswordThread } from "@quorate/server";
+import { readCommand } from "@quorate/config";
+import { joinLauncher, tlsOf } from "@quorate/daemon/join";
+import { startLauncher } from "@quorate/daemon/start";
+import { toServe } from "../configure.ts";
 import type { MemberPlan, StopReason } from "./settings.ts";
 
 export interface StartedMember {
@@ -48,18 +42,21 @@ async function withFreePort(url: string): Promise<string> {
   return `${url.slice(0, -1)}${port}`;
 }
 
-function toJoinHooks(join: NonNullable<MemberPlan["join"]>, flags: readonly string[]): StartHooks {
+function launcherOf({ hasSeedPeers, join, flags }: MemberPlan): Launcher {
+  if (hasSeedPeers) return startLauncher;
+  if (join === undefined) return flagsLauncher(listenAsAdvertised);
   try {
-    return joinHooks({ ...join, isLearner: false }, flags);
+    return joinLauncher({ ...join, isLearner: false }, flags);
   } catch (error) {
     throw error instanceof EndpointError ? new InputError(`join: ${error.message}`) : error;
   }
 }
 
-function endOf(stop: Exclude<MemberStop, { kind: "rejoin" }>): MemberEnd {
-  if (stop.kind === "fatal") return { reason: "fatal", message: diskErrorText(stop.error) ?? errorText(stop.error) };
-  if (stop.kind === "conflict") return { reason: stop.isFinal ? "removed" : "fatal", message: stop.message };
-  if (stop.known) return { reason: "removed", message: undefined };
+function endOf(exit: MachineExit): MemberEnd {
+  if (exit.kind === "shutdown") return { reason: "closed", message: undefined };
+  if (exit.kind === "conflict") return { reason: exit.isFinal ? "removed" : "fatal", message: exit.message };
+  if (exit.kind !== "removed") return { reason: "fatal", message: diskErrorText(exit.error) ?? errorText(exit.error) };
+  if (exit.known) return { reason: "removed", message: undefined };
   return {
     reason: "removed",
     message: "the others have not confirmed the removal, and may need this member once more; keep its data",
@@ -76,23 +73,16 @@ function readyTimeoutMs({ member, config }: QuorateServer, plan: MemberPlan): nu
 export class MemberHost {
   readonly #source: string;
   readonly #emit: (event: MemberEvent) => void;
-  readonly #stop: Promise<MemberEnd>;
-  readonly #ended: Promise<MemberEnd>;
-  readonly #ready: Promise<void>;
-  #end: (end: MemberEnd) => void = () => undefined;
-  #onReady: () => void = () => undefined;
-  #server: QuorateServer | undefined;
+  readonly #closed: Promise<void>;
+  #close: () => void = () => undefined;
+  #exit: Promise<MachineExit> = Promise.resolve({ kind: "shutdown" });
 
   /** @param source of this thread. */
   constructor(source: string, emit: (event: MemberEvent) => void) {
     this.#source = source;
     this.#emit = emit;
-    this.#stop = new Promise((resolve) => {
-      this.#end = resolve;
-    });
-    this.#ended = this.#stop.then((end) => this.#closeServer().then(() => end));
-    this.#ready = new Promise((resolve) => {
-      this.#onReady = resolve;
+    this.#closed = new Promise((resolve) => {
+      this.#close = resolve;
     });
   }
 
@@ -101,10 +91,10 @@ export class MemberHost {
     const clients = await Promise.all(
       (plan.clients.length > 0 ? plan.clients : [`${plan.hasKey ? "https" : "http"}://127.0.0.1:0`]).map(withFreePort),
     );
-    const hooks = plan.hasSeedPeers ? startHooks() : plan.join && toJoinHooks(plan.join, plan.flags);
+    const launcher = launcherOf(plan);
     const flags = [`--advertise-client-urls=${clients.join()}`, ...plan.flags];
-    const { config, notices } =
-      hooks === undefined ? configure(flags, listenAsAdvertised) : await configureJoin(flags, hooks);
+    const launch = await launcher.launch((completeFlags) => readCommand(flags, { completeFlags }));
+    const { config, notices } = toServe(launch.command);
     const output = { write: plan.hasLog ? this.#emit : (): void => undefined, close: (): void => undefined };
     const logger = new ZapLogger(
       output,
@@ -112,65 +102,47 @@ export class MemberHost {
       "embed/etcd.go:1",
     );
     for (const { level, message, fields } of notices) logger.log(level, message, fields);
-    const late = this.#open(config, logger, hooks).then(
-      (server) => sleep(readyTimeoutMs(server, plan), undefined, { ref: false }),
-      (error: unknown) => {
-        // After the wait for a cluster, this method has returned already.
-        this.#end(endOf({ kind: "fatal", error }));
-        throw error;
+    let onReady: () => void = () => undefined;
+    const ready = new Promise<void>((resolve) => {
+      onReady = resolve;
+    });
+    let hasRun = false;
+    this.#exit = supervise({
+      ...launch.sourceOf(config, logger, {
+        // The program may start the missing members only after this one. With `join`, the cluster is already there.
+        onWaiting: () => void (launcher.mode === "join" || setTimeout(onReady, config.electionTimeoutMs)),
+        startPasswordThread: () => startPasswordThread(this.#source),
+      }),
+      logger,
+      shutdown: this.#closed,
+      onStart: () => undefined,
+      serve: (server) => {
+        hasRun = true;
+        setTimeout(onReady, readyTimeoutMs(server, plan)).unref();
+        return server.serveClients().then(onReady);
       },
-    );
-    const end = await Promise.race([this.#ready, late, this.#ended]);
+      stop: (server) => server.shutDown(),
+      report: (exit) => {
+        if (exit.kind === "shutdown" || !hasRun) return;
+        const { reason, message } = endOf(exit);
+        logger.log(reason === "fatal" ? "fatal" : "warn", "the member stops", { reason, error: message });
+      },
+    });
+    const exit = await Promise.race([ready, this.#exit]);
+    if (exit?.kind === "start-failed" && !hasRun) throw exit.error;
+    const end = exit === undefined ? undefined : endOf(exit);
     if (end?.reason === "fatal") throw new Error(end.message);
     if (!plan.hasKey) return { endpoints: clients, tls: tlsOf(config, clients) };
     const { rootCredentials } = await import("@quorate/platform/cluster-key");
     return { endpoints: clients, tls: await rootCredentials(config.clusterKey, this.#emit) };
   }
 
-  async #open(
-    config: ServerConfig,
-    logger: ZapLogger,
-    hooks: StartHooks | undefined,
-    once?: ServerOverrides["once"],
-  ): Promise<QuorateServer> {
-    const fail = (error: unknown): void => onStop({ kind: "fatal", error });
-    const onStop = (stop: MemberStop): void => {
-      if (stop.kind === "rejoin") {
-        this.#closeServer()
-          .then(() => this.#open(config, logger, hooks, stop.once))
-          .catch(fail);
-        return;
-      }
-      const end = endOf(stop);
-      logger.log(end.reason === "fatal" ? "fatal" : "warn", "the member stops", {
-        reason: end.reason,
-        error: end.message,
-      });
-      this.#end(end);
-    };
-    // The program may start the missing members only after this one. With `join`, the cluster is already there.
-    const onWaiting = (): void => {
-      if (hooks === undefined || hooks.isQuorateStart === true) setTimeout(this.#onReady, config.electionTimeoutMs);
-    };
-    const overrides = { hooks, once, onWaiting, startPasswordThread: () => startPasswordThread(this.#source) };
-    this.#server = await QuorateServer.start(config, logger, onStop, overrides);
-    const server = this.#server;
-    server.serveClients().then(this.#onReady, (error: unknown) => this.#server === server && fail(error));
-    return server;
-  }
-
-  async #closeServer(): Promise<void> {
-    const server = this.#server;
-    this.#server = undefined;
-    await server?.shutDown();
-  }
-
   /** Resolves when the member has stopped, and has closed its files. */
   whenStopped(): Promise<MemberEnd> {
-    return this.#ended;
+    return this.#exit.then(endOf);
   }
 
   close(): void {
-    this.#end({ reason: "closed", message: undefined });
+    this.#close();
   }
 }

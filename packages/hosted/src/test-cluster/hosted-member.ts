@@ -1,6 +1,7 @@
 /** One member of a test cluster: the real server, with memory as its disk, behind relays. */
 import { type Call, errorText, hexId, MemoryDisk } from "@quorate/base";
-import type { Member, MemberStopReason } from "@quorate/member";
+import { type MachineExit, supervise } from "@quorate/machine";
+import type { Member } from "@quorate/member";
 import type { RemoteMember } from "@quorate/datadir";
 import { type TlsPolicy, ZapLogger } from "@quorate/platform";
 import { QuorateServer, runJob, type ServerOverrides } from "@quorate/server";
@@ -38,6 +39,7 @@ export class HostedMember {
   /** The member runs or starts. */
   #isUp = false;
   #stopped: Promise<void> = Promise.resolve();
+  #shutDown: () => void = () => undefined;
   /** Undefined until `listen`. */
   #front: { readonly clients: Relay; readonly peers: Relay } | undefined;
   /** The relay through which this member reaches each other one. */
@@ -135,7 +137,7 @@ export class HostedMember {
     return {
       clock: this.#clock,
       disk: this.#disk,
-      tls: { client: tls, metrics: tls, peer: undefined },
+      openTls: async () => ({ client: tls, metrics: tls, peer: undefined }),
       portFor: (port) => [...this.#links].find(([to]) => to.#front?.peers.port === port)?.[1].port ?? port,
       // With the lowest cost, a hash takes a millisecond.
       startPasswordThread: async () => ({ run: async (job) => runJob(job), close: () => undefined }),
@@ -144,40 +146,51 @@ export class HostedMember {
   }
 
   /** Returns before the member serves. */
-  async start(once?: ServerOverrides["once"]): Promise<void> {
+  async start(): Promise<void> {
     await this.#stopped;
-    this.#isUp = true;
-    this.problem = "";
     const output = { write: (line: string): void => void (this.problem = line.trim()), close: (): void => undefined };
     const logger = new ZapLogger(output, { level: "error", format: "json" });
-    try {
-      const onStop = (reason: MemberStopReason): void => this.#onStop(reason);
-      const server = await QuorateServer.start(configure(this.#flags()).config, logger, onStop, {
-        ...this.#surroundings(),
-        once,
-      });
-      this.#server = server;
-      const onServing = (): void => {
-        if (this.#server !== server) return;
-        this.isServing = true;
-        this.mustRejoin = false;
+    await new Promise<void>((onStarted, onFailed) => {
+      const onExit = (exit: MachineExit): void => {
+        if (exit.kind === "shutdown") return;
+        this.problem = "error" in exit ? errorText(exit.error) : `it has stopped: ${exit.kind}`;
+        if (exit.kind !== "start-failed") return;
+        this.#isUp = false;
+        onFailed(new Error(`${this.name} did not start: ${this.problem}`, { cause: exit.error }));
       };
-      server.serveClients().then(onServing, (error: unknown) => void (this.problem ||= errorText(error)));
-    } catch (cause) {
-      this.#isUp = false;
-      throw new Error(`${this.name} did not start: ${errorText(cause)}`, { cause });
-    }
+      supervise({
+        mode: "flags",
+        logger,
+        shutdown: new Promise((resolve) => {
+          this.#shutDown = resolve;
+        }),
+        onStart: () => {
+          this.#isUp = true;
+          this.problem = "";
+        },
+        configure: async () => undefined,
+        setUp: () => QuorateServer.setUp(configure(this.#flags()).config, logger, this.#surroundings()),
+        serve: async (server) => {
+          this.#server = server;
+          onStarted();
+          await server.serveClients();
+          if (this.#server !== server) return;
+          this.isServing = true;
+          this.mustRejoin = false;
+        },
+        stop: (server) => (this.#server === server ? this.#abandon() : this.#stopped),
+        report: onExit,
+      }).catch(onFailed);
+    });
   }
 
-  #onStop(reason: MemberStopReason): void {
-    const onFailed = (error: unknown): void => void (this.problem = errorText(error));
-    this.kill().catch(onFailed);
-    if (reason.kind === "rejoin") this.start(reason.once).catch(onFailed);
-    else this.problem = reason.kind === "fatal" ? errorText(reason.error) : `it has stopped: ${reason.kind}`;
+  kill(): Promise<void> {
+    if (this.#server !== undefined) this.#shutDown();
+    return this.#abandon();
   }
 
   /** Nobody hears of the member any more. Then it is cleaned up. */
-  kill(): Promise<void> {
+  #abandon(): Promise<void> {
     const server = this.#server;
     if (server === undefined) return this.#stopped;
     this.#server = undefined;

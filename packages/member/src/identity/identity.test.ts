@@ -313,7 +313,7 @@ test("--rejoin replaces a member a second time, although it was wiped while all 
   for (const name of [leader, b]) await cluster.boot(name);
   initial.reportRemoved();
   await cluster.clock.until(() => cluster.node(a).stopped !== undefined);
-  expect(cluster.node(a).stopped).toEqual({ kind: "rejoin" });
+  expect(cluster.node(a).stopped).toEqual({ kind: "restart", cause: { kind: "discarded" } });
   await cluster.settle(initial.stop());
   const second = await rejoin();
   await cluster.settle(second.whenReady());

@@ -17,6 +17,7 @@ import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { ownFeatures, Storage } from "@quorate/datadir";
 import { openMember } from "@quorate/machine";
 import type { PeerRpcPort, MemberOptions, OutgoingDatabase, PeerLink, RemoteCluster } from "../options.ts";
+import { type MemberListener, silentMemberListener } from "../listener.ts";
 import { Member } from "../member.ts";
 import { patientCaller, type WriteCaller } from "../requests/caller.ts";
 import type { MemberStopReason } from "../stop-reason.ts";
@@ -35,6 +36,15 @@ export class Node {
   program: { readonly server: string; readonly features?: readonly string[]; readonly release?: string } = {
     server: "3.6.14",
     features: ownFeatures,
+  };
+
+  /** A test may replace these functions, also while the member runs. */
+  readonly listener: MemberListener = {
+    ...silentMemberListener,
+    onStop: (reason) => {
+      this.stopped = reason;
+      this.member = undefined;
+    },
   };
 
   /** Options for the next starts. */
@@ -156,6 +166,7 @@ export class MemoryCluster {
       disk: node.disk,
       logger: this.#logger,
       peerRpc: this.#peerRpc(node),
+      mode: { kind: "flags" } as const,
     };
     let storage: Storage | undefined;
     let failure: unknown;
@@ -170,10 +181,7 @@ export class MemoryCluster {
     await this.clock.until(() => storage !== undefined || failure !== undefined);
     if (storage === undefined) throw failure;
     node.stopped = undefined;
-    const member = new Member(storage.options, ports, storage, this.#link(node), (reason) => {
-      node.stopped = reason;
-      node.member = undefined;
-    });
+    const member = new Member(storage.options, ports, storage, this.#link(node), node.listener);
     node.member = member;
     member.start();
     return member;

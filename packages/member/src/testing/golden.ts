@@ -14,6 +14,7 @@ import { Storage } from "@quorate/datadir";
 import { openMember } from "@quorate/machine";
 import { type Scope, waitFor } from "../../../../tests/support/index.ts";
 import type { PeerRpcPort, MemberOptions, MemberPorts, PeerLink } from "../options.ts";
+import { silentMemberListener } from "../listener.ts";
 import { Member } from "../member.ts";
 import type { MemberStopReason } from "../stop-reason.ts";
 
@@ -135,14 +136,16 @@ export class GoldenBoot {
       disk: new NodeDisk(),
       logger: this.logger,
       peerRpc: noDirectory,
+      mode: { kind: "flags" },
     };
   }
 
   /** Opens the directory, and runs its member until all committed entries are applied. */
   async start(): Promise<Member> {
     const storage = await this.open();
-    const member = new Member(this.options, this.#ports(), storage, noPeers, (reason) => {
-      this.stopped = reason;
+    const member = new Member(this.options, this.#ports(), storage, noPeers, {
+      ...silentMemberListener,
+      onStop: (reason) => void (this.stopped = reason),
     });
     this.#member = member;
     member.start();

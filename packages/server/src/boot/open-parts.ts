@@ -1,6 +1,6 @@
 /** The steps of a start before the member runs: addresses, TLS, discovery, the data directory and its checks. */
 import { newScheduler, silentLogger } from "@quorate/base";
-import { checkNoDuplicateMember, ClusterKeyCheck, openMember } from "@quorate/machine";
+import { checkNoDuplicateMember, ClusterKeyCheck, type StartCause } from "@quorate/machine";
 import type { PeerRpcPort, MemberOptions, MemberPorts } from "@quorate/member";
 import { Storage } from "@quorate/datadir";
 import type { DialSettings } from "@quorate/peer";
@@ -22,40 +22,39 @@ import { checkInitialData, defragmentAtStart } from "../background-jobs/backgrou
 import { warnOfMode, warnOfNoFlock } from "./directory-warnings.ts";
 import { hasWalFiles, memberOptions } from "./member-options.ts";
 import type { ServerOverrides } from "./overrides.ts";
-import type { StartAttempt, ServerJoiner } from "./start-hooks.ts";
 
-/** What a server needs before it can be created. */
-export interface ServerParts {
-  readonly options: MemberOptions;
+/** What a server has before its data directory is opened. */
+export interface ServerPorts {
+  readonly config: ServerConfig;
+  readonly logger: ZapLogger;
+  readonly overrides: ServerOverrides;
   readonly ports: MemberPorts;
-  readonly storage: Storage;
-  readonly clusterKeyCheck: ClusterKeyCheck;
   readonly tls: TlsPolicies;
   readonly access: PortAccess;
   readonly dial: DialSettings;
   readonly metrics: ServerMetrics;
   readonly slowness: SlownessMeter;
   readonly jwt: OpenedTokens;
-  readonly overrides: ServerOverrides;
-  readonly joiner: ServerJoiner | undefined;
+}
+
+/** What a server needs before it can be created. */
+export interface ServerParts extends ServerPorts {
+  readonly options: MemberOptions;
+  readonly storage: Storage;
+  readonly clusterKeyCheck: ClusterKeyCheck;
   /** The checks that must wait until the log is applied, but come before the first client. @throws BootError */
   readonly lateCheck: (() => void) | undefined;
 }
 
-/**
- * Opens the data directory, which may mean waiting for a cluster. The caller must close `storage`.
- *
- * @throws BootError or the listener's error, one line for the operator.
- */
-export async function openServerParts(
+/** @throws BootError or the listener's error, one line for the operator. */
+export async function openServerPorts(
   config: ServerConfig,
   logger: ZapLogger,
   overrides: ServerOverrides,
-  hold?: StartAttempt["hold"],
-): Promise<ServerParts> {
-  const { hooks, portFor, clock = new NodeClock() } = overrides;
+): Promise<ServerPorts> {
+  const { portFor, clock = new NodeClock() } = overrides;
   await checkAddresses(config);
-  const tls = overrides.tls ?? (await (hooks?.tls?.(config, logger) ?? openTlsPolicies(config, logger)));
+  const tls = await (overrides.openTls?.() ?? openTlsPolicies(config, logger));
   const dial: DialSettings = { tls: tls.peer, localAddress: localAddress(config), portFor };
   logLocalAddress(config, logger);
   const slowMs = config.warningApplyDurationMs;
@@ -87,7 +86,7 @@ export async function openServerParts(
     logger: logger.for("etcdserver/server.go:1", "raft"),
     peerRpc,
     observer: slowness.observing(metrics.store.observer),
-    ...(hooks?.peers && { peers: hooks.peers(config, { clock, peerRpc }) }),
+    mode: overrides.modeOf?.({ clock, peerRpc }) ?? { kind: "flags" },
     onMissingMembers: (missing) => overrides.onMissingMembers?.(missing),
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
@@ -96,31 +95,61 @@ export async function openServerParts(
       return listening;
     },
   };
-  await hold?.(ports);
+  return { config, logger, overrides, ports, tls, access: new PortAccess(config, tls), dial, metrics, slowness, jwt };
+}
+
+/**
+ * Returns the options of the member. A new member may first have to discover its cluster.
+ *
+ * @param isFirst this process has not started a member yet.
+ */
+export async function findOptions(
+  { config, logger, overrides, ports, tls, access }: ServerPorts,
+  isFirst: boolean,
+): Promise<{ readonly options: MemberOptions; readonly isNew: boolean }> {
   warnOfMode(config.dataDir, ports.disk, logger);
   const isNew = !hasWalFiles(config, ports.disk);
-  if (isNew) checkRequiredAuth(overrides.authVariable, false);
+  if (isNew && isFirst) checkRequiredAuth(overrides.authVariable, false);
   const discovers =
-    isNew && hooks === undefined && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
+    isNew && ports.mode.kind === "flags" && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
   if (discovers) overrides.onStarted?.();
   const complete = discovers
     ? await (await import("../discovery/discover.ts")).discover(config, ports.peerRpc, logger)
     : config;
-  const access = new PortAccess(config, tls);
-  const options = { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring, ...overrides.once };
-  const joiner = hooks?.joiner?.({ config, logger });
-  const storage = await openMember(options, { ...ports, logger, ...(joiner && { joiner }) });
-  const quiet = { ...ports, directory: createPeerQueries(scheduler, silentLogger, dial) };
+  return { options: { ...memberOptions(complete, ports.disk), ...access.terms, clusterKey: tls.ring }, isNew };
+}
+
+interface OpenedMember {
+  readonly options: MemberOptions;
+  readonly storage: Storage;
+  readonly cause: StartCause;
+  /** The directory had no log before this start. */
+  readonly isNew: boolean;
+}
+
+/** Runs the checks between the opening of the files and the start of the member. Closes `storage` if one fails. */
+export async function checkOpenedMember(
+  parts: ServerPorts,
+  { options, storage, cause, isNew }: OpenedMember,
+): Promise<ServerParts> {
+  const { config, logger, overrides, ports, dial, jwt } = parts;
+  const quiet = { ...ports, directory: createPeerQueries(ports.scheduler, silentLogger, dial) };
   const clusterKeyCheck = new ClusterKeyCheck(options, quiet, storage);
+  // This process has just run the member. No check may undo its recovery, and the lost members would only delay it.
+  const isRecovering = cause.kind === "recovery";
+  const checkVariable = (): void =>
+    checkRequiredAuth(isRecovering ? undefined : overrides.authVariable, storage.stateMachine.auth.isEnabled);
   const checkAuth = (): void => {
-    checkRequiredAuth(overrides.authVariable, storage.stateMachine.auth.isEnabled);
+    checkVariable();
     checkTokens(jwt, storage.stateMachine.auth, logger);
   };
-  const lateCheck = storage.logged.mayToggleAuth ? checkAuth : undefined;
+  const { mayToggleAuth, members } = storage.logged;
+  // A member that has just been admitted learns from its cluster whether authentication is on.
+  const lateCheck = mayToggleAuth ? checkAuth : members.length === 0 ? checkVariable : undefined;
   try {
-    if (lateCheck === undefined) checkAuth();
-    // This process has just run the member, and the lost ones would only delay it.
-    if (options.isRecovering !== true) {
+    if (lateCheck === undefined) checkVariable();
+    if (!mayToggleAuth) checkTokens(jwt, storage.stateMachine.auth, logger);
+    if (!isRecovering) {
       await clusterKeyCheck.poll();
       await checkNoDuplicateMember(options, quiet, storage);
     }
@@ -130,19 +159,5 @@ export async function openServerParts(
     await storage.close();
     throw error;
   }
-  return {
-    options,
-    ports,
-    storage,
-    tls,
-    access,
-    dial,
-    metrics,
-    slowness,
-    jwt,
-    overrides,
-    joiner,
-    clusterKeyCheck,
-    lateCheck,
-  };
+  return { ...parts, options, storage, clusterKeyCheck, lateCheck };
 }

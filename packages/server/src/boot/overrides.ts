@@ -1,17 +1,15 @@
 /** What a server that runs inside another program gets in place of the parts of its own process. */
 import type { Call, Disk } from "@quorate/base";
-import type { MemberOptions, MemberPorts } from "@quorate/member";
+import type { MemberPorts, StartMode } from "@quorate/member";
 import type { DialSettings } from "@quorate/peer";
 import type { NodeClock } from "@quorate/platform";
 import type { AuditOutput } from "../audit/audit-output.ts";
 import type { PasswordThread } from "../auth/passwords.ts";
 import type { TlsPolicies } from "../tls/policies.ts";
-import type { StartHooks } from "./start-hooks.ts";
 
 export interface ServerOverrides extends Pick<DialSettings, "portFor">, Pick<MemberPorts, "onMissingMembers"> {
-  readonly hooks?: StartHooks | undefined;
-  /** Options for this start only, which the member has asked for when it stopped. */
-  readonly once?: Partial<MemberOptions> | undefined;
+  /** Default: etcd's flags. */
+  readonly modeOf?: (ports: Pick<MemberPorts, "clock" | "peerRpc">) => StartMode;
   /** The target of `--audit-log`. It belongs to the process, which may run several members one after the other. */
   readonly audit?: AuditOutput | undefined;
   /** The variable of the process that asks for authentication. */
@@ -19,7 +17,7 @@ export interface ServerOverrides extends Pick<DialSettings, "portFor">, Pick<Mem
   readonly clock?: NodeClock;
   readonly disk?: Disk;
   /** Replaces the files of the TLS flags. */
-  readonly tls?: TlsPolicies | undefined;
+  readonly openTls?: (() => Promise<TlsPolicies>) | undefined;
   readonly startPasswordThread?: () => Promise<PasswordThread>;
   /** Called when the member runs, and before each long wait for a cluster or a disk. Its settings are usable then. */
   readonly onStarted?: () => void;

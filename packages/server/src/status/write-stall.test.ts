@@ -11,7 +11,7 @@ test("a leader names the voters that writes wait for, after three election timeo
     dialError: () => undefined,
     diskState: () => ({ kind: "working" }),
   });
-  leader.onTick = () => view.onTick();
+  cluster.node(cluster.nameOf(leader)).listener.onTick = () => view.onTick();
   const stallAfter = (ms: number) => cluster.clock.advance(ms).then(() => view.status().writeStall);
   cluster.kill(dead);
   expect(await stallAfter(9000)).toBe("");

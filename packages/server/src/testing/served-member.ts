@@ -17,7 +17,7 @@ import {
   type GrpcStreamHandler,
   type GrpcUnaryHandler,
 } from "@quorate/grpc";
-import { type PeerRpcPort, Member, type PeerLink } from "@quorate/member";
+import { type PeerRpcPort, Member, type PeerLink, silentMemberListener } from "@quorate/member";
 import { openMember } from "@quorate/machine";
 import { Storage } from "@quorate/datadir";
 import type { ServerConfig } from "@quorate/config";
@@ -267,6 +267,7 @@ export class ServedMember {
       disk,
       logger,
       peerRpc: alone,
+      mode: { kind: "flags" } as const,
       observer: metrics.store.observer,
     };
     const options = memberOptions(config, disk);
@@ -276,7 +277,7 @@ export class ServedMember {
     });
     await clock.until(() => opening.storage !== undefined);
     await opened;
-    const member = new Member(options, ports, opening.storage as Storage, noLink, () => undefined);
+    const member = new Member(options, ports, opening.storage as Storage, noLink, silentMemberListener);
     member.start();
     await clock.until(() => member.isLeader && member.publisher.isPublished);
     return new ServedMember(member, clock, metrics, config, logger, jwt);

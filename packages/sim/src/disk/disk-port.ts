@@ -17,11 +17,22 @@ export class DiskPort implements Disk, DiskUser {
   readonly disk: SimDisk;
   readonly process: SimProcess;
   readonly #wallMs: () => number;
+  /** The root at the creation of a pinned port. Like the disk of `quorate start`, it changes nothing after a mount. */
+  readonly #pin: Directory | undefined;
 
-  constructor(disk: SimDisk, process: SimProcess, wallMs: () => number) {
+  constructor(disk: SimDisk, process: SimProcess, wallMs: () => number, isPinned = false) {
     this.disk = disk;
     this.process = process;
     this.#wallMs = wallMs;
+    this.#pin = isPinned ? disk.names.root : undefined;
+  }
+
+  replacedPath(): string | undefined {
+    return this.#pin === undefined || this.#pin === this.disk.names.root ? undefined : "/";
+  }
+
+  #checkPin(operation: string, path: string): void {
+    if (this.replacedPath() !== undefined) throw new DiskError(operation, path, "ESTALE");
   }
 
   wallMs(): number {
@@ -43,6 +54,7 @@ export class DiskPort implements Disk, DiskUser {
   }
 
   open(path: string, how: OpenMode, mode = 0o600): DiskFile {
+    this.#checkPin("open", path);
     const { directory, name } = this.#names().parent(path, "open");
     const found = directory.seen.get(name);
     if (found instanceof Directory) throw new DiskError("open", path, "EISDIR");
@@ -75,6 +87,7 @@ export class DiskPort implements Disk, DiskUser {
   }
 
   makeDirectory(path: string, mode = 0o700): void {
+    this.#checkPin("makeDirectory", path);
     let directory = this.#names().root;
     for (const name of namesOn(path)) {
       let next = directory.seen.get(name);
@@ -89,6 +102,7 @@ export class DiskPort implements Disk, DiskUser {
   }
 
   rename(from: string, to: string): void {
+    this.#checkPin("rename", from);
     const names = this.#names();
     const source = names.parent(from, "rename");
     const target = names.parent(to, "rename");
@@ -109,6 +123,7 @@ export class DiskPort implements Disk, DiskUser {
   }
 
   remove(path: string): void {
+    this.#checkPin("remove", path);
     const node = this.#names().find(path);
     if (node === undefined) return;
     if (node instanceof Directory) throw new DiskError("remove", path, "EISDIR");
@@ -121,6 +136,7 @@ export class DiskPort implements Disk, DiskUser {
   }
 
   removeTree(path: string): void {
+    this.#checkPin("removeTree", path);
     const node = this.#names().find(path);
     if (node === undefined) return;
     if (node instanceof Directory) for (const name of [...node.seen.keys()]) this.removeTree(`${path}/${name}`);

@@ -1,4 +1,5 @@
 /** States of a simulated node. */
+import type { MemberOptions } from "@quorate/member";
 import type { MessageType } from "@quorate/raft";
 import type { Directory } from "../disk/directory-tree.ts";
 import type { DataFacts } from "../timelines/data-facts.ts";
@@ -17,8 +18,13 @@ export type DownReason =
   | "removed"
   /** The member stopped because it met another disk or timeline. */
   | "conflict"
-  /** A supervisor stopped the process. */
-  | "stopped";
+  /** A service manager stopped the process. */
+  | "stopped"
+  /** The process starts its member again at once. */
+  | "restarting";
+
+/** `isNameDefault`: `name` is the host name, which a stored name outranks. */
+export type StartFlags = Partial<MemberOptions> & { readonly isNameDefault?: boolean };
 
 /** Initial cluster options of a node. */
 export interface InitialCluster {

@@ -1,32 +1,29 @@
+import { errorText, largestLimits, type LogLevel, type MemberId, noMember } from "@quorate/base";
+import { BootError } from "@quorate/datadir";
+import { type MachineExit, supervise } from "@quorate/machine";
 import {
-  errorText,
-  largestLimits,
-  type Logger,
-  type LogLevel,
-  type MemberId,
-  newScheduler,
-  noMember,
-  silentLogger,
-} from "@quorate/base";
-import { BootError, Storage } from "@quorate/datadir";
-import { Member, type MemberOptions, type MemberPorts, type MemberStopReason, type WaitingHost } from "@quorate/member";
-import { openMember } from "@quorate/machine";
+  Member,
+  type MemberOptions,
+  type MemberPorts,
+  type MemberStopReason,
+  type MemberStorage,
+  silentMemberListener,
+  type WaitingHost,
+} from "@quorate/member";
 import type { HardState, Message, MessageChannel } from "@quorate/raft";
 import { type Directory, Inode } from "../disk/directory-tree.ts";
-import { DiskPort } from "../disk/disk-port.ts";
 import { type CrashMode, SimDisk } from "../disk/disk.ts";
 import { copyOfData, type DataFacts, newData } from "../timelines/data-facts.ts";
 import type { GlobalLog } from "../invariants/global-log.ts";
-import { directoryFor } from "../network/peer-rpc-port.ts";
 import type { Host } from "../network/host.ts";
 import { type Network, NodeLink } from "../network/network.ts";
 import { lineOf, type RunPlan } from "../plan.ts";
-import { type LoopSpeed, MachineTime, ProcessClock } from "../time/clock.ts";
+import { type LoopSpeed, MachineTime } from "../time/clock.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { type EventScheduler, SimProcess } from "../time/scheduler.ts";
 import { type LogReader, MemberLog } from "./member-log.ts";
-import type { CrashAtSend, DiskImage, DownReason, InitialCluster } from "./node-state.ts";
-import { waitingPortsOf } from "./peers.ts";
+import type { CrashAtSend, DiskImage, DownReason, InitialCluster, StartFlags } from "./node-state.ts";
+import { SimHost } from "./sim-host.ts";
 
 /** Receives what happens to a node. */
 export interface NodeWatcher extends LogReaders {
@@ -77,8 +74,10 @@ export class SimNode implements Host {
   readonly disk: SimDisk;
   readonly time: MachineTime;
   readonly log: MemberLog;
-  /** The peer URL that it advertises at its first start. */
-  readonly url: string;
+  /** The peer URL at its own address. See `setAddress`. */
+  url: string;
+  hasAddress = true;
+  /** The timers and connections of the present start. */
   process: SimProcess | undefined;
   member: Member | undefined;
   /** The seed peers of `quorate start`. Undefined with etcd's flags. */
@@ -108,7 +107,7 @@ export class SimNode implements Host {
   /** Options for the next starts. */
   readonly overrides: Partial<MemberOptions> = {};
   /** Options that the operator removes after a successful start. */
-  nextStart: Partial<MemberOptions> = {};
+  nextStart: StartFlags = {};
   /** Speed of the event loop. */
   readonly speed: LoopSpeed;
   /** A planned crash before or after a message. */
@@ -123,7 +122,7 @@ export class SimNode implements Host {
   #link: NodeLink | undefined;
   /** The directory that `--rejoin` has discarded last. */
   #discarded: Directory | undefined;
-  #onEnd: (() => void) | undefined;
+  #host: SimHost | undefined;
   readonly #world: NodeWorld;
 
   constructor(world: NodeWorld, name: string, number: number, initialCluster: InitialCluster) {
@@ -188,7 +187,8 @@ export class SimNode implements Host {
     return true;
   }
 
-  #options(): MemberOptions {
+  /** The command line of the next start. */
+  flags(): MemberOptions & StartFlags {
     const { plan } = this.#world;
     return {
       name: this.name,
@@ -233,50 +233,45 @@ export class SimNode implements Host {
     };
   }
 
-  #logger(process: SimProcess): Logger {
-    const { logLines } = this.#world;
-    if (logLines === undefined) return silentLogger;
-    return {
-      log: (level, message, fields) => {
-        if (process.alive) logLines(this.name, level, message, fields);
-      },
-    };
-  }
-
+  /** Starts a process, which runs the supervisor of the product. */
   boot(): void {
-    const { scheduler, network, plan, watcher } = this.#world;
-    const process = new SimProcess(this.number);
-    this.process = process;
-    this.downReason = undefined;
-    this.boots += 1;
-    this.bootUs = scheduler.nowUs;
-    const random = new RandomStream(plan.seed, `process ${this.name} ${this.boots}`);
-    const disk = new DiskPort(this.disk, process, () => this.time.wallMs());
-    const clock = new ProcessClock(scheduler, process, this.time, random, this.speed);
-    const ports: MemberPorts = {
-      clock,
-      scheduler: newScheduler(clock),
-      random: new RandomStream(plan.seed, `member ${this.name} ${this.boots}`),
-      disk,
-      logger: this.#logger(process),
-      peerRpc: directoryFor(network, this, process),
-      ...waitingPortsOf(this),
-    };
-    const options = this.#options();
-    watcher.onNote(`${this.name} starts`);
-    watcher.onBooting(this, options);
-    if (this.mayForget) this.log.expectOlderState();
-    openMember(options, ports).then(
-      (storage) => {
-        if (process.alive) this.#start(storage.options, ports, storage, process);
-      },
-      (error: unknown) => {
-        if (process.alive) this.#refuse(error);
-      },
+    const host = new SimHost(this, this.#world);
+    this.#host = host;
+    this.#begin();
+    supervise(host).then(
+      (exit) => host.isAlive && this.onExit(exit),
+      (error: unknown) => this.#world.watcher.onBroken(this, error),
     );
   }
 
-  #start(options: MemberOptions, ports: MemberPorts, storage: Storage, process: SimProcess): void {
+  #begin(): void {
+    const { scheduler, watcher } = this.#world;
+    this.process = new SimProcess(this.number);
+    this.downReason = undefined;
+    this.boots += 1;
+    this.bootUs = scheduler.nowUs;
+    watcher.onNote(`${this.name} starts`);
+    if (this.mayForget) this.log.expectOlderState();
+  }
+
+  /** The process has closed its member, and starts the next one. It must have released its locks itself. */
+  onRestart(): void {
+    this.#disconnect("restarting");
+    this.#world.watcher.onNote(`${this.name} has stopped`);
+    this.#world.watcher.onDown(this);
+    this.#begin();
+  }
+
+  onBooting(options: MemberOptions): void {
+    this.#world.watcher.onBooting(this, options);
+  }
+
+  startMember(
+    storage: MemberStorage,
+    ports: MemberPorts,
+    process: SimProcess,
+    onStop: (reason: MemberStopReason) => void,
+  ): Member {
     const { network, scheduler, watcher } = this.#world;
     const { initial } = storage;
     const missing = this.log.missingFrom(initial);
@@ -289,20 +284,15 @@ export class SimNode implements Host {
     this.nextStart = {};
     const link = new NodeLink(network, this, process);
     this.#link = link;
-    try {
-      const member = new Member(options, ports, storage, link, (reason) => {
-        if (process.alive) this.#onStop(reason);
-      });
-      this.member = member;
-      link.member = member;
-      this.listeningUs = scheduler.nowUs;
-      watcher.onBoot(this, member);
-      this.powerLost = false;
-      member.start();
-      watcher.onNote(`${this.name} is up, applied ${initial.applied}, term ${initial.hardState.term}`);
-    } catch (error) {
-      if (process.alive) watcher.onBroken(this, error);
-    }
+    const member = new Member(storage.options, ports, storage, link, { ...silentMemberListener, onStop });
+    this.member = member;
+    link.member = member;
+    this.listeningUs = scheduler.nowUs;
+    watcher.onBoot(this, member);
+    this.powerLost = false;
+    member.start();
+    watcher.onNote(`${this.name} is up, applied ${initial.applied}, term ${initial.hardState.term}`);
+    return member;
   }
 
   onConnection(from: MemberId, urls: readonly string[]): void {
@@ -327,51 +317,49 @@ export class SimNode implements Host {
     this.#world.watcher.onDown(this);
   }
 
-  #onStop(reason: MemberStopReason): void {
+  /** The member has stopped by itself. The supervisor decides what follows. */
+  onMemberStop(reason: MemberStopReason): void {
     const { watcher } = this.#world;
-    if (reason.kind === "conflict" || reason.kind === "rejoin") {
-      this.#stopServing(reason);
-      return;
-    }
-    this.#end(reason.kind === "removed" ? "removed" : "failed");
-    this.removalUnconfirmed = reason.kind === "removed" && !reason.known;
-    if (reason.kind === "removed") watcher.onNote(`${this.name} stops: it was removed`);
-    else {
-      watcher.onNote(`${this.name} stops: ${String(reason.error)}`);
-      if (!isDiskFailure(reason.error)) watcher.onBroken(this, reason.error);
+    const { member } = this;
+    if (member === undefined || (reason.kind !== "conflict" && reason.kind !== "restart")) return;
+    const why = reason.kind === "conflict" ? reason.message : "it starts again to rejoin";
+    watcher.onNote(`${this.name} stops serving: ${why}`);
+    watcher.onStopServing(this, member);
+    this.hasConflict = true;
+    this.removalUnconfirmed = false;
+  }
+
+  /** The process ends by itself, or after a request to stop. */
+  onExit(exit: MachineExit): void {
+    const { watcher } = this.#world;
+    if (exit.kind === "start-failed") return this.#refuse(exit.error);
+    if (exit.kind === "shutdown" || exit.kind === "conflict") {
+      this.#end(exit.kind === "shutdown" ? "stopped" : exit.isFinal ? "removed" : "conflict");
+      watcher.onNote(`${this.name} has stopped`);
+    } else {
+      this.#end(exit.kind === "removed" ? "removed" : "failed");
+      this.removalUnconfirmed = exit.kind === "removed" && !exit.known;
+      watcher.onNote(`${this.name} stops: ${exit.kind === "removed" ? "it was removed" : String(exit.error)}`);
+      if (exit.kind !== "removed" && !isDiskFailure(exit.error)) watcher.onBroken(this, exit.error);
     }
     watcher.onDown(this);
   }
 
-  /** The member has met another disk or timeline, and shuts down gracefully. */
-  #stopServing(reason: Extract<MemberStopReason, { kind: "conflict" | "rejoin" }>): void {
-    const { watcher } = this.#world;
-    const { member } = this;
-    if (member === undefined) return;
-    const isConflict = reason.kind === "conflict";
-    watcher.onNote(`${this.name} stops serving: ${isConflict ? reason.message : "it starts again to rejoin"}`);
-    watcher.onStopServing(this, member);
-    if (!isConflict) Object.assign(this.nextStart, reason.once);
-    this.hasConflict = true;
-    this.removalUnconfirmed = false;
-    const downReason = isConflict ? (reason.isFinal ? "removed" : "conflict") : "stopped";
-    this.#close(member, downReason).catch((error: unknown) => watcher.onBroken(this, error));
-  }
-
-  #end(downReason: DownReason): void {
+  #disconnect(downReason: DownReason): void {
     this.#world.watcher.onEnding(this);
     if (this.process !== undefined) this.process.alive = false;
-    this.#onEnd?.();
     this.process = undefined;
     this.member = undefined;
     this.waiting = undefined;
-    // Only the process that has obeyed `quorate recover`, or leaves its branch, knows of it.
-    if (downReason !== "stopped" && (this.nextStart.isRecovering ?? this.nextStart.leaving) !== undefined)
-      this.nextStart = {};
     this.downReason = downReason;
     this.disk.faults.stepsLeft = 0;
     this.disk.faults.syncStepsLeft = 0;
     this.crashAtSend = undefined;
+  }
+
+  #end(downReason: DownReason): void {
+    this.#disconnect(downReason);
+    this.#host?.end();
     this.disk.releaseLocks();
   }
 
@@ -426,6 +414,30 @@ export class SimNode implements Host {
     this.#setData(image === undefined ? newData() : copyOfData(image.data));
   }
 
+  /**
+   * Mounts a volume over the disk, also under a running process. Its open files stay on the hidden disk.
+   *
+   * @param image undefined for an empty volume.
+   * @returns the hidden disk, with the writes that still reach it. Mount that to unmount the volume.
+   */
+  mount(image: DiskImage | undefined): DiskImage {
+    const hidden = { files: this.disk.names.root, data: this.data };
+    if (image === undefined) this.disk.wipe();
+    else this.disk.restore(image.files, "blocks");
+    this.#setData(image === undefined ? newData() : copyOfData(image.data));
+    return hidden;
+  }
+
+  /** Gives the machine another address, or none, also under a running process. Nothing answers at the old one. */
+  setAddress(host: string | undefined): void {
+    const { hosts } = this.#world.network;
+    if (hosts.get(this.url) === this) hosts.delete(this.url);
+    this.hasAddress = host !== undefined;
+    if (host === undefined) return;
+    this.url = `http://${host}:2380`;
+    hosts.set(this.url, this);
+  }
+
   #setData(data: DataFacts): void {
     this.formerData.push({ data: this.data, untilUs: this.#world.scheduler.nowUs });
     this.data = data;
@@ -445,35 +457,11 @@ export class SimNode implements Host {
     this.nextStart = { ...flags };
   }
 
-  /** Stops the process in order, as a supervisor does. */
+  /** Stops a process with a member in order, as SIGTERM does. */
   async stop(): Promise<void> {
-    const { member, process } = this;
-    if (member === undefined || process === undefined) return;
-    try {
-      // The process may end meanwhile, and its timers with it.
-      await new Promise<void>((resolve, reject) => {
-        this.#onEnd = resolve;
-        member.transferVoteAndLeadership().then(resolve, reject);
-      });
-    } catch (error) {
-      if (process.alive) this.#onStop({ kind: "fatal", error });
-    }
-    if (this.member === member) await this.#close(member, "stopped");
-  }
-
-  async #close(member: Member, downReason: DownReason): Promise<void> {
-    const { process } = this;
-    // A process closes its listeners first.
-    this.member = undefined;
-    try {
-      await member.stop();
-    } catch (error) {
-      if (process?.alive === true) this.#onStop({ kind: "fatal", error });
-    }
-    if (process?.alive !== true) return;
-    this.#end(downReason);
-    this.#world.watcher.onNote(`${this.name} has stopped`);
-    this.#world.watcher.onDown(this);
+    if (this.member === undefined) return;
+    this.#host?.requestShutdown();
+    await this.#host?.ended;
   }
 }
 

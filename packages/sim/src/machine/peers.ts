@@ -5,10 +5,10 @@ import type { MemberPorts, WaitingHost } from "@quorate/member";
 export function waitingPortsOf(machine: {
   waiting: WaitingHost | undefined;
   readonly seedPeers: readonly string[] | undefined;
-}): Pick<MemberPorts, "listen" | "peers"> {
-  const { seedPeers } = machine;
+}): Pick<MemberPorts, "listen" | "mode"> {
+  const peers = { seedPeers: async () => machine.seedPeers ?? [], sha256: () => createHash("sha256") };
   return {
-    ...(seedPeers && { peers: { seedPeers: async () => machine.seedPeers ?? [], sha256: () => createHash("sha256") } }),
+    mode: machine.seedPeers === undefined ? { kind: "flags" } : { kind: "start", peers },
     listen: async (host) => {
       machine.waiting = host;
       return {

@@ -175,13 +175,11 @@ export class Site implements NodeWorld {
 
   #supervise(machine: StoryMachine): void {
     this.network.closePorts(machine, () => !machine.isAlive);
-    if (!machine.isOn) return;
-    // The server starts again by itself for `--rejoin`.
-    const rejoins = machine.downReason === "stopped";
-    if (!rejoins) machine.exitedUs = this.scheduler.nowUs;
+    if (!machine.isOn || machine.downReason === "restarting") return;
+    machine.exitedUs = this.scheduler.nowUs;
     if (machine.downReason === "removed" && !machine.removalUnconfirmed) return;
     const { boots } = machine;
-    this.scheduler.after(rejoins ? 0 : restartMs * 1000, EventKind.supervisor, undefined, () => {
+    this.scheduler.after(restartMs * 1000, EventKind.supervisor, undefined, () => {
       if (machine.isOn && machine.boots === boots) machine.boot();
     });
   }

@@ -101,7 +101,7 @@ test.each([
   ["three start; namesake m1", /x1: .*has been silent for replace-after/],
   ["three start; neighbour m1; recover m2", /recover: force from m2/],
   ["three start; autoscale", /m4, m5, m6 acknowledge/],
-  ["three start; mount-late m1 m2 m3", /the data directory has changed/],
+  ["three start; mount-late m1 m2 m3", /chooses its settings again: .* as after a mount/],
 ])("the story '%s' with quorate start drops no write unasked", async (text, line) => {
   const timeline = await timelineOf(text, "served");
   expect(timeline).toMatch(line);

@@ -108,7 +108,7 @@ export class RecoveryHandler {
     this.#isRestarting = true;
     const what = recovery === undefined ? "trusts its copy" : "continues the cluster";
     this.#context.logger.log("warn", `quorate recover: this member restarts, and ${what}`);
-    this.#onStop({ kind: "rejoin", once: { trustCopy: true, isRecovering: true, ...(recovery && { recovery }) } });
+    this.#onStop({ kind: "restart", cause: { kind: "recovery", recovery } });
     return done;
   }
 }

@@ -77,7 +77,7 @@ export class LostDisk {
     this.#context.logger.log("warn", "--rejoin: the cluster does not know this directory; replacing this member", {
       "remote-peer-urls": peerUrls,
     });
-    this.#onStop({ kind: "rejoin" });
+    this.#onStop({ kind: "restart", cause: { kind: "discarded" } });
   }
 
   onTick(): void {

@@ -286,7 +286,7 @@ export class BranchWatch {
         "other-side": other.name,
       },
     );
-    this.#listener.onStop({ kind: "rejoin" });
+    this.#listener.onStop({ kind: "restart", cause: { kind: "stopped-serving" } });
   }
 
   #join(own: Handshake, other: Handshake): void {
@@ -299,6 +299,6 @@ export class BranchWatch {
     this.#context.logger.log("warn", "the cluster has gone on without this member, which joins it again", {
       with: other.name,
     });
-    this.#listener.onStop({ kind: "rejoin", once: { leaving: { handshake: toJson(own), urls: other.peerUrls } } });
+    this.#listener.onStop({ kind: "restart", cause: { kind: "leaving-branch", handshake: own, urls: other.peerUrls } });
   }
 }
