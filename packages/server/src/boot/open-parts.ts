@@ -133,7 +133,7 @@ export async function checkOpenedMember(
   { options, storage, cause, isNew }: OpenedMember,
 ): Promise<ServerParts> {
   const { config, logger, overrides, ports, dial, jwt } = parts;
-  const quiet = { ...ports, directory: createPeerQueries(ports.scheduler, silentLogger, dial) };
+  const quiet: MemberPorts = { ...ports, peerRpc: createPeerQueries(ports.scheduler, silentLogger, dial) };
   const clusterKeyCheck = new ClusterKeyCheck(options, quiet, storage);
   // This process has just run the member. No check may undo its recovery, and the lost members would only delay it.
   const isRecovering = cause.kind === "recovery";
