@@ -4,7 +4,7 @@ export { holdsClientWrite, isWriteEntry } from "./files/client-entries.ts";
 export { clockRevision, isRecentRevision, restoredRevisionMax, revisionGap } from "./files/clock-revision.ts";
 export { readOnlyTablesOf, rowsOf } from "./files/database.ts";
 export { diskErrorText } from "./files/disk-error-text.ts";
-export { type BootstrapPlan, initialLog, newCluster, type NewCluster } from "./files/first-log.ts";
+export { type FirstLogPlan, initialLog, newCluster, type NewCluster } from "./files/first-log.ts";
 export {
   type DiskRecord,
   diskRows,

@@ -1,9 +1,9 @@
 import { answered, noResponse, newScheduler, SeededRandom, silentLogger, toMemberId } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
-import { type BootstrapPlan, type RemoteMember, toJson } from "@quorate/datadir";
+import { type FirstLogPlan, type RemoteMember, toJson } from "@quorate/datadir";
 import type { PeerRpcPort, MemberOptions, RemoteCluster } from "@quorate/member";
-import { findJoinPlan, planFirstStart } from "./first-start.ts";
+import { findFirstLogPlan, planFirstStart } from "./admission-loop.ts";
 import { startPortsOf } from "./start-ports.ts";
 import { emptyDirectory } from "./vacant-directory.ts";
 import { WaitingMachine } from "./waiting-machine.ts";
@@ -24,7 +24,7 @@ async function join(
   answers: Readonly<Record<string, { readonly afterMs: number; readonly says: RemoteCluster | Error }>>,
   initialClusterState: MemberOptions["initialClusterState"] = "existing",
   clusterVersionAt = (_ms: number): string => "3.6.0",
-): Promise<{ readonly plan: BootstrapPlan | Error; readonly tookMs: number }> {
+): Promise<{ readonly plan: FirstLogPlan | Error; readonly tookMs: number }> {
   const clock = new VirtualClock();
   const peerRpc: PeerRpcPort = {
     members: async ([url = ""]) => {
@@ -58,7 +58,7 @@ async function join(
     peerRpc,
     mode: { kind: "flags" },
   };
-  let plan: BootstrapPlan | Error | undefined;
+  let plan: FirstLogPlan | Error | undefined;
   ports.disk.makeDirectory("/data/member");
   planFirstStart(options as MemberOptions, startPortsOf(options, ports)).then(
     (planned) => {
@@ -69,10 +69,10 @@ async function join(
     },
   );
   await clock.until(() => plan !== undefined);
-  return { plan: plan as BootstrapPlan | Error, tookMs: clock.nowMs() };
+  return { plan: plan as FirstLogPlan | Error, tookMs: clock.nowMs() };
 }
 
-const messageOf = (plan: BootstrapPlan | Error): string =>
+const messageOf = (plan: FirstLogPlan | Error): string =>
   plan instanceof Error ? plan.message : "the start is not refused";
 
 const current = view(["m1", "m2", "m3"], ["m1", "m2"]);
@@ -174,7 +174,7 @@ test.each([
     });
     ports.disk.makeDirectory("/data/member");
     const machine = new WaitingMachine(options, ports, { ...emptyDirectory, hasChanged: () => false });
-    expect(await clock.finish(findJoinPlan(options, ports, machine).then(({ kind }) => kind, String))).toContain(
+    expect(await clock.finish(findFirstLogPlan(options, ports, machine).then(({ kind }) => kind, String))).toContain(
       expected,
     );
   },

@@ -16,7 +16,7 @@ import {
   areAttributesTooLong,
   arePeerUrlsTooLong,
   BootError,
-  type BootstrapPlan,
+  type FirstLogPlan,
   memberIdFor,
   newCluster,
   type RemoteMember,
@@ -86,7 +86,7 @@ function checkConfiguration({ initialCluster, name }: ClusterDescription): void 
 }
 
 /** Plans the cluster that the flags describe. @throws BootError if they contradict each other. */
-export async function planNew(options: MemberOptions, ports: StartPorts): Promise<BootstrapPlan> {
+export async function planNew(options: MemberOptions, ports: StartPorts): Promise<FirstLogPlan> {
   const { initialCluster, initialClusterToken, name } = options;
   await checkDescription(options, ports.peerRpc);
   const { clusterId, members } = newCluster(initialCluster, initialClusterToken);
@@ -262,7 +262,7 @@ export async function planJoin<Waiting>(
   options: MemberOptions,
   ports: StartPorts,
   early: EarlyJoin<Waiting>,
-): Promise<BootstrapPlan | Waiting> {
+): Promise<FirstLogPlan | Waiting> {
   checkConfiguration(options);
   const endMs = ports.clock.nowMs() + versionWaitMs;
   for (;;) {
@@ -280,7 +280,7 @@ export async function planJoin<Waiting>(
 }
 
 /** Returns undefined while no member knows the cluster version. Their member lists may then be outdated too. */
-async function tryJoin(options: MemberOptions, ports: StartPorts): Promise<BootstrapPlan | undefined> {
+async function tryJoin(options: MemberOptions, ports: StartPorts): Promise<FirstLogPlan | undefined> {
   const { remote, self } = await findCluster(options, ports);
   // The first members of a cluster have their names before they start.
   const isAwaited = self.clientUrls.length === 0 && self.id === memberIdFor(self.peerUrls, options.initialClusterToken);

@@ -90,7 +90,7 @@ test.each([
   ["two clusters", [leader(1), member(2, { clusterId: 8n })], {}, "one-cluster"],
   ["both branches of a recovery", [leader(1), leader(2)], {}, "one-cluster"],
   ["etcd that knows its name", [etcd(1)], {}, "own-member"],
-  ["etcd after member add", [etcd(1, [{ ...listed(3)[0], name: "" }])], {}, "enter"],
+  ["etcd after member add", [etcd(1, [{ ...listed(3)[0], name: "" }])], {}, "join-etcd"],
   ["a neighbour that has called", [neighbour(listed(5))], {}, "init"],
   ["a neighbour that has had this address", [neighbour([{ ...listed(3)[0], name: "x" }])], {}, "init"],
   [

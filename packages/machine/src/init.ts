@@ -18,7 +18,7 @@ import {
 import type { Sha256 } from "@quorate/datadir";
 import { allSeedPeers } from "./belonging.ts";
 import { decideInit, type InitDecision, mayPass } from "./init-decision.ts";
-import { serves, whenAll } from "./serving.ts";
+import { serves, whenAll } from "./wait-until-serving.ts";
 import { LifecycleError, callAdmin, type CommandContext, commandContextOf, type ToolPorts } from "./command-context.ts";
 import { clustersText, formerClusterAdvice, silenceText } from "./waiting-text.ts";
 

@@ -28,7 +28,7 @@ import type { RemoteMember } from "@quorate/datadir";
 import { decideKeep, type KeepPlan, type KeepDecision, type LeavingMember } from "./keep-decision.ts";
 import type { Survivor } from "./recover-decision.ts";
 import { carryOut, checkRights, unchangedError, recoveryErrorOf, servingMs } from "./recover.ts";
-import { serves, whenAll } from "./serving.ts";
+import { serves, whenAll } from "./wait-until-serving.ts";
 import { LifecycleError, callAdmin, type CommandContext, commandContextOf, type ToolPorts } from "./command-context.ts";
 import { silenceText } from "./waiting-text.ts";
 

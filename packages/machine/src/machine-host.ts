@@ -43,6 +43,7 @@ export interface MachineHost<Server extends StartedServer> {
    * @returns undefined unless the mode is `start`, because flags do not change.
    */
   configure(reason: string | undefined): Promise<HostWatcher | undefined>;
+  /** In a process, this is `QuorateServer.setUp`. `daemon/start/quorate-start.ts` adds the cluster key and the seed peers. */
   setUp(): Promise<MemberSetup<Server>>;
   /** Resolves when the server is ready for clients. */
   serve(server: Server): Promise<void>;

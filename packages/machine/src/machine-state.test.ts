@@ -16,7 +16,7 @@ const phases = {
   configuring: { cause },
   "waiting-for-host": { obstacle: "no address" },
   opening: { cause },
-  "waiting-for-cluster": { cause, directory: { idle: {} } },
+  "waiting-for-cluster": { cause, directory: { vacancy: {} } },
   running: {},
   removed: { otherwise: removal },
   stopping: { next: { kind: "restart", cause } },
@@ -25,7 +25,7 @@ const phases = {
 
 const events = {
   configured: { obstacle: undefined },
-  "no-member": { directory: { idle: {} } },
+  "no-member": { directory: { vacancy: {} } },
   admitted: { admission: {} },
   started: { memberId: 1n },
   "directory-changed": { removed: undefined },
@@ -143,9 +143,9 @@ test("a process remembers its removed member from the stop or the marker, until 
   expect(removedAfter("running", "member-stopped")).toBeUndefined();
   expect(removedAfter("stopping", "closed", { memory })).toEqual(member);
   expect(removedAfter("opening", "no-member", { memory })).toEqual(member);
-  const idleWith = (idle) => removedAfter("opening", "no-member", { event: { directory: { idle } } });
-  expect(idleWith({ former: member })).toEqual(member);
-  expect(idleWith({ former: member, leaving: {} })).toBeUndefined();
+  const vacancyWith = (vacancy) => removedAfter("opening", "no-member", { event: { directory: { vacancy } } });
+  expect(vacancyWith({ former: member })).toEqual(member);
+  expect(vacancyWith({ former: member, leaving: {} })).toBeUndefined();
   expect(removedAfter("waiting-for-cluster", "directory-changed", { memory, event: memory })).toEqual(member);
   expect(removedAfter("waiting-for-cluster", "admitted", { memory })).toBeUndefined();
 });

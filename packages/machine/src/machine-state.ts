@@ -15,7 +15,7 @@
  *
  * | phase | what the machine does |
  * | --- | --- |
- * | `configuring` | Chooses its name, address and directory, and prepares TLS |
+ * | `configuring` | Prepares TLS. After a change of the machine, it first chooses its name, address and directory again |
  * | `waiting-for-host` | Lacks its address or a volume, and says so on its ports |
  * | `opening` | Locks and reads the directory, or creates the log of an admitted member. Then starts the member |
  * | `waiting-for-cluster` | Has no member in its directory, and polls its peers until they admit it |
@@ -155,7 +155,7 @@ export function next(mode: StartMode["kind"], { phase, memory }: MachineState, e
       if (event.kind !== "no-member") break;
       const { directory } = event;
       // A member that leaves its branch was not removed.
-      const marked = directory.idle.leaving === undefined ? directory.idle.former : undefined;
+      const marked = directory.vacancy.leaving === undefined ? directory.vacancy.former : undefined;
       return to({ kind: "waiting-for-cluster", cause: phase.cause, directory }, { removed: marked ?? memory.removed });
     }
     case "waiting-for-cluster":

@@ -22,7 +22,7 @@ import {
   type Handshake,
   hasDivergentWrites,
   haveDiverged,
-  type IdleCondition,
+  type VacancyCondition,
   isLed,
   isUnlistedLoopback,
   type KeyTrust,
@@ -36,8 +36,8 @@ import { findOutdatedKey, type OutdatedKey } from "./cluster-key-check.ts";
 
 /** The facts of a machine whose directory runs no member. */
 export interface PeersFacts {
-  readonly line: "start";
-  readonly condition: IdleCondition;
+  readonly startKind: "start";
+  readonly condition: VacancyCondition;
   readonly name: string;
   readonly peerUrls: readonly string[];
   /** Its `--peers`, as peer URLs. */
@@ -75,8 +75,8 @@ export type PeersAction =
   /** Lets a member with a quorum add this machine, or replace its former member. */
   | { readonly kind: "ask-leader"; readonly urls: readonly string[] }
   /** Joins as the member that `member add` has prepared in a cluster of etcd. */
-  | { readonly kind: "enter"; readonly cluster: RemoteCluster; readonly id: MemberId }
-  | { readonly kind: "await"; readonly need: WaitReason }
+  | { readonly kind: "join-etcd"; readonly cluster: RemoteCluster; readonly id: MemberId }
+  | { readonly kind: "wait-for-peers"; readonly need: WaitReason }
   /** The branch that the machine wants to join has no leader now, so its files may be needed. */
   | { readonly kind: "reopen" }
   | { readonly kind: "stop"; readonly why: string };
@@ -84,7 +84,7 @@ export type PeersAction =
 /** How many rounds a machine waits for a silent branch that it must join. The deadlines reach their maximum by then. */
 const slowRoundsMax = 5;
 
-const awaiting = (need: WaitReason): PeersAction => ({ kind: "await", need });
+const awaiting = (need: WaitReason): PeersAction => ({ kind: "wait-for-peers", need });
 
 function isDecided(reservation: Reservation, reports: readonly ReportFromUrl[]): boolean {
   const reservations = [reservation, ...ofKind(reports, "waiting").map((one) => one.reservation)];
@@ -104,7 +104,7 @@ function joinEtcd({ peerUrls, condition }: PeersFacts, reports: readonly ReportF
   const isNew = clusters.every((one) => (one.self?.name ?? "") === "");
   if (cluster === undefined || self === undefined || !isNew || condition !== "empty")
     return awaiting({ kind: "own-member", members: clusters[0]?.cluster.members ?? [] });
-  return { kind: "enter", cluster, id: self.id };
+  return { kind: "join-etcd", cluster, id: self.id };
 }
 
 /** Returns the reports of the members that the machine could join. */

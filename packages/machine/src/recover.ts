@@ -14,7 +14,7 @@ import { compareIds, invariant, sleepOn } from "@quorate/base";
 import { type ReportFromUrl, isEmpty, ofKind, type AdminResponse, discoverPeers } from "@quorate/member";
 import { allSeedPeers, withoutNeighbours } from "./belonging.ts";
 import { decideRecovery, type RecoverDecision, type RecoveryPlan, type Survivor } from "./recover-decision.ts";
-import { serves, whenAll } from "./serving.ts";
+import { serves, whenAll } from "./wait-until-serving.ts";
 import { LifecycleError, callAdmin, type CommandContext, commandContextOf, type ToolPorts } from "./command-context.ts";
 import { silenceText } from "./waiting-text.ts";
 

@@ -22,8 +22,8 @@ const grows = says(100n, ran(1n, "m1"), { ...ran(2n, "m2"), isLearner: true }, l
 const led = { hasLeader: true };
 const leads = { hasLeader: true, isLeader: true };
 const rejoin = { rejoin: "on" };
-const warned = { memory: { witnesses: [["m1"]], hasLostData: false } };
-const lost = { memory: { witnesses: [["m1"]], hasLostData: true } };
+const warned = { witnessFile: { witnesses: [["m1"]], hasLostData: false } };
+const lost = { witnessFile: { witnesses: [["m1"]], hasLostData: true } };
 
 test.each([
   ["nobody answers", [silent, silent], {}, "wait silent-members m1,m2", ""],
@@ -74,21 +74,21 @@ test.each([
   [
     "the quorum needs this added member, and a learner still names a leader",
     [finds(grows, "awaited"), finds(grows, "awaited", led)],
-    { ...rejoin, line: "existing" },
+    { ...rejoin, startKind: "existing" },
     "join-prepared",
     "m1 m2",
   ],
   [
     "that learner has not heard of the addition",
     [finds(grows, "awaited"), finds(says(100n, ...grows.cluster.members.slice(0, 2)), "absent", led)],
-    { ...rejoin, line: "existing" },
+    { ...rejoin, startKind: "existing" },
     "join-prepared",
     "m1",
   ],
   [
     "a voter names a leader for this added member",
     [finds(grows, "awaited", led), finds(grows, "awaited", led)],
-    { ...rejoin, line: "existing" },
+    { ...rejoin, startKind: "existing" },
     "ask-leader m1",
     "m1 m2",
   ],
@@ -113,12 +113,17 @@ test.each([
     "refuse not-admitted",
     "lost",
   ],
-  ["its state is existing", [silent, silent], { ...lost, line: "existing" }, "join-prepared", "m1 lost"],
-  ["it runs quorate join", [silent, silent], { ...warned, ...rejoin, line: "join" }, "apply", "m1"],
+  ["its state is existing", [silent, silent], { ...lost, startKind: "existing" }, "join-prepared", "m1 lost"],
+  ["it runs quorate join", [silent, silent], { ...warned, ...rejoin, startKind: "join" }, "ask-by-client-api", "m1"],
 ])("what an empty directory does and remembers if %s", (...[, answers, more, does, remembers]) => {
   const seedPeers = answers.map((answer, at) => ({ urls: [`m${at + 1}`], ...answer }));
-  const usual = { line: "new", rejoin: "off", peerUrls: ["m3"], memory: { witnesses: [], hasLostData: false } };
-  const { action, memory } = decideStart({
+  const usual = {
+    startKind: "new",
+    rejoin: "off",
+    peerUrls: ["m3"],
+    witnessFile: { witnesses: [], hasLostData: false },
+  };
+  const { action, witnessFile } = decideStart({
     ...usual,
     awaited: new Map(seedPeers.map(({ urls }) => [urls[0], urls])),
     initial,
@@ -128,30 +133,38 @@ test.each([
   expect(
     [action.kind, action.obstacle?.kind ?? action.urls ?? [], action.obstacle?.names?.join() ?? []].flat().join(" "),
   ).toBe(does);
-  expect([...memory.witnesses, ...(memory.hasLostData ? ["lost"] : [])].join(" ")).toBe(remembers);
+  expect([...witnessFile.witnesses, ...(witnessFile.hasLostData ? ["lost"] : [])].join(" ")).toBe(remembers);
 });
 
 test("only a start that may bootstrap a cluster or rejoin one asks its seed peers", () => {
-  const asks = (flag) => ["new", "existing", "join"].filter((line) => needsAnswers({ line, rejoin: flag }));
+  const asks = (flag) => ["new", "existing", "join"].filter((startKind) => needsAnswers({ startKind, rejoin: flag }));
   expect([asks("off"), asks("on")]).toEqual([["new"], ["new", "existing"]]);
 });
 
 test("a member that waits for its bootstrap names the errors of its connections", () => {
   const seedPeers = [{ urls: ["m1"], error: "getaddrinfo ENOTFOUND m1" }, { urls: ["m2"] }];
   const awaited = new Map(seedPeers.map(({ urls }) => [urls[0], urls]));
-  const memory = { witnesses: [], hasLostData: false };
-  const { action } = decideStart({ line: "new", rejoin: "off", peerUrls: ["m3"], memory, awaited, initial, seedPeers });
+  const witnessFile = { witnesses: [], hasLostData: false };
+  const { action } = decideStart({
+    startKind: "new",
+    rejoin: "off",
+    peerUrls: ["m3"],
+    witnessFile,
+    awaited,
+    initial,
+    seedPeers,
+  });
   expect(obstacleText({ initialCluster: awaited }, action.obstacle)).toMatch(
     /^no answer yet from m1 at m1 and m2 at m2\..* Connections fail to m1: getaddrinfo ENOTFOUND m1$/,
   );
 });
 
-function factsOf(answers, line = "new") {
+function factsOf(answers, startKind = "new") {
   const seedPeers = answers.map((answer, at) => ({ urls: [`m${at + 1}`], ...answer }));
   const awaited = new Map(seedPeers.map(({ urls }) => [urls[0], urls]));
   const ids = [...answers.keys(), answers.length].map(BigInt);
-  const memory = { witnesses: [], hasLostData: false };
-  return { line, rejoin: "off", peerUrls: ["m3"], memory, awaited, initial: { ...initial, ids }, seedPeers };
+  const witnessFile = { witnesses: [], hasLostData: false };
+  return { startKind, rejoin: "off", peerUrls: ["m3"], witnessFile, awaited, initial: { ...initial, ids }, seedPeers };
 }
 
 test.each([

@@ -1,5 +1,6 @@
 /**
- * Decides what a member without a log does. A member with a log starts as the one that its log names.
+ * Decides what a member without a log does. A member with a log starts as the one that its log names. These rules are
+ * for etcd's flags and `quorate join`. `peers-decision.ts` has those for `quorate start`.
  *
  * Suppose that m1 and m2 are wiped while m3 is down. To m1 and m2, that looks like a first start, and they are a majority
  * that would serve an empty store. So a bootstrap waits until each listed member has shown that it has no data. The price
@@ -34,7 +35,7 @@ export interface SeedPeerAnswer {
 
 export interface StartFacts {
   /** `join`: the command `quorate join`. The others are values of `--initial-cluster-state`. */
-  readonly line: "new" | "existing" | "join";
+  readonly startKind: "new" | "existing" | "join";
   /** `declined`: a leader has just confirmed that its cluster does not admit this member. */
   readonly rejoin: "off" | "on" | "declined";
   readonly peerUrls: Urls;
@@ -43,7 +44,7 @@ export interface StartFacts {
   /** The IDs that the command line would bootstrap. */
   readonly initial: { readonly clusterId: bigint; readonly self: MemberId; readonly ids: readonly MemberId[] };
   readonly seedPeers: readonly SeedPeerAnswer[];
-  readonly memory: WitnessFile;
+  readonly witnessFile: WitnessFile;
 }
 
 /** These listed members do not answer, so they may have the data of this cluster. */
@@ -75,13 +76,13 @@ export type StartAction =
   /** Joins as the member that `member add` has prepared. */
   | { readonly kind: "join-prepared" }
   /** Asks the cluster to admit it as a new member. */
-  | { readonly kind: "apply" }
+  | { readonly kind: "ask-by-client-api" }
   | PeersAction
   | { readonly kind: "wait" | "refuse"; readonly obstacle: Obstacle };
 
 export interface StartDecision {
   readonly action: StartAction;
-  readonly memory: WitnessFile;
+  readonly witnessFile: WitnessFile;
 }
 
 export const hasRun = ({ clientUrls }: RemoteMember): boolean => clientUrls.length > 0;
@@ -91,11 +92,11 @@ const hasAnswered = ({ cluster }: SeedPeerAnswer): boolean => (cluster?.members.
 
 type PeerObstacle = Extract<Obstacle, { peer: unknown }>;
 
-function obstacleAt(peer: SeedPeerAnswer, { initial, peerUrls, memory }: StartFacts): PeerObstacle | undefined {
+function obstacleAt(peer: SeedPeerAnswer, { initial, peerUrls, witnessFile }: StartFacts): PeerObstacle | undefined {
   const { cluster, finding, urls } = peer;
   if (finding?.state === "lost") return { kind: "lost", peer, id: finding.id };
   if (cluster === undefined || !hasAnswered(peer)) {
-    const isWitness = peer.isWaiting !== true && memory.witnesses.some((one) => one.join() === urls.join());
+    const isWitness = peer.isWaiting !== true && witnessFile.witnesses.some((one) => one.join() === urls.join());
     return isWitness ? { kind: "silent-witness", peer } : undefined;
   }
   // After `member add`, a member has the same URLs, but another ID.
@@ -145,9 +146,9 @@ export function awaitedBootstrap(facts: StartFacts): Obstacle | undefined {
 }
 
 function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostData }: WitnessFile): StartAction {
-  const { line, rejoin, seedPeers, initial } = facts;
+  const { startKind, rejoin, seedPeers, initial } = facts;
   const first = (kind: Obstacle["kind"]): Obstacle | undefined => obstacles.find((one) => one.kind === kind);
-  if (line === "join") return { kind: "apply" };
+  if (startKind === "join") return { kind: "ask-by-client-api" };
   const decider = rejoin === "on" ? deciderOf(seedPeers) : undefined;
   if (decider !== undefined) return { kind: "ask-leader", urls: decider.urls };
   const replaceable = obstacles.find((one) => one.kind === "lost" && one.peer.finding !== undefined);
@@ -156,7 +157,7 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
   const silent = first("silent-witness");
   const known = first("added") ?? first("lost");
   if (rejoin === "on" && silent !== undefined && known === undefined) return { kind: "wait", obstacle: silent };
-  if (line === "existing") return { kind: "join-prepared" };
+  if (startKind === "existing") return { kind: "join-prepared" };
   if (known !== undefined) return { kind: "refuse", obstacle: known };
   // If the cluster of the command line has run, this member bootstraps nothing. It is only late.
   const isLate = seedPeers.some(
@@ -173,17 +174,20 @@ function actionOf(facts: StartFacts, obstacles: readonly Obstacle[], { hasLostDa
 }
 
 /** Tells whether the decision depends on the answers of the seed peers. */
-export const needsAnswers = ({ line, rejoin }: Pick<StartFacts, "line" | "rejoin">): boolean =>
-  line === "new" || (line === "existing" && rejoin !== "off");
+export const needsAnswers = ({ startKind, rejoin }: Pick<StartFacts, "startKind" | "rejoin">): boolean =>
+  startKind === "new" || (startKind === "existing" && rejoin !== "off");
 
 /** `docs/reference/fencing.md` has these rules as a table. */
 export function decideStart(facts: StartFacts | PeersFacts): StartDecision {
   // `quorate start` never decides to bootstrap, so it needs no witnesses.
-  if (facts.line === "start") return { action: decideWithPeers(facts), memory: emptyWitnessFile };
+  if (facts.startKind === "start") return { action: decideWithPeers(facts), witnessFile: emptyWitnessFile };
   const obstacles = facts.seedPeers.flatMap((peer) => obstacleAt(peer, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.
   const witnesses = obstacles.flatMap((one) => (one.kind === "other-token" ? [] : [one.peer.urls]));
-  const memory = { witnesses, hasLostData: facts.memory.hasLostData || obstacles.some(({ kind }) => kind === "lost") };
-  const action = actionOf(facts, obstacles, memory);
-  return { action, memory: action.kind === "bootstrap" ? { ...memory, witnesses: [] } : memory };
+  const witnessFile = {
+    witnesses,
+    hasLostData: facts.witnessFile.hasLostData || obstacles.some(({ kind }) => kind === "lost"),
+  };
+  const action = actionOf(facts, obstacles, witnessFile);
+  return { action, witnessFile: action.kind === "bootstrap" ? { ...witnessFile, witnesses: [] } : witnessFile };
 }

@@ -4,7 +4,7 @@ import { hasWal } from "@quorate/wal";
 import type { MemberOptions, MemberPorts, MemberStorage } from "@quorate/member";
 import {
   BootError,
-  type BootstrapPlan,
+  type FirstLogPlan,
   bootstrapRow,
   discard,
   evictedPeersRows,
@@ -22,7 +22,7 @@ import {
   writeWitnessFile,
 } from "@quorate/datadir";
 import { checkAttributes } from "./bootstrap.ts";
-import { findJoinPlan } from "./first-start.ts";
+import { findFirstLogPlan } from "./admission-loop.ts";
 import { forceNewCluster, forgetForcedCluster } from "./forced-cluster.ts";
 import { forgetReservation, bootstrapDirectory, isHalfBootstrapped } from "./init-files.ts";
 import { initialMachineState, type MachineEvent, type MachineMemory } from "./machine-state.ts";
@@ -32,14 +32,14 @@ import { completeLog } from "./unfinished-start.ts";
 import {
   type Admission,
   emptyDirectory,
-  type IdleDirectory,
+  type Vacancy,
   type Opening,
   type VacantDirectory,
 } from "./vacant-directory.ts";
 import { WaitingMachine, type WatchedDirectory } from "./waiting-machine.ts";
 
 /** Returns why the directory of `quorate start` runs no member. Undefined if an ordinary start must judge it. */
-function idleDirectory({ options, ports: { disk }, cause }: Opening): IdleDirectory | undefined {
+function vacancyOf({ options, ports: { disk }, cause }: Opening): Vacancy | undefined {
   const { dataDir, restored, trustCopy } = options;
   const { walDir, snapDir } = pathsOf(options);
   if (cause.kind === "leaving-branch") {
@@ -61,7 +61,7 @@ function idleDirectory({ options, ports: { disk }, cause }: Opening): IdleDirect
 }
 
 /** Adds a check that notices a newly mounted volume, and member files that appear or disappear. */
-function watch({ options, ports: { disk }, idle }: VacantDirectory, isOutdated: () => boolean): WatchedDirectory {
+function watch({ options, ports: { disk }, vacancy }: VacantDirectory, isOutdated: () => boolean): WatchedDirectory {
   const { walDir, snapDir } = pathsOf(options);
   const namesIn = (path: string): string[] => (disk.info(path) === undefined ? [] : disk.list(path));
   const look = (): string => JSON.stringify([disk.fileIdentity?.(options.dataDir), namesIn(walDir), namesIn(snapDir)]);
@@ -74,20 +74,20 @@ function watch({ options, ports: { disk }, idle }: VacantDirectory, isOutdated: 
       throw error;
     }
   };
-  return { ...idle, hasChanged };
+  return { ...vacancy, hasChanged };
 }
 
-async function quarantineOldFiles({ options, ports, cause, idle }: VacantDirectory): Promise<void> {
+async function quarantineOldFiles({ options, ports, cause, vacancy }: VacantDirectory): Promise<void> {
   const { clock, disk, logger } = ports;
   const label =
-    cause.kind === "added-again" ? hexId(cause.removedId) : `${idle.condition}-${Math.floor(clock.wallMs())}`;
+    cause.kind === "added-again" ? hexId(cause.removedId) : `${vacancy.condition}-${Math.floor(clock.wallMs())}`;
   const obstacle = await quarantine(disk, options, label);
   if (obstacle !== undefined) throw new BootError(obstacle);
   const path = `${options.dataDir}/member.aside-${label}`;
-  logger.log("warn", "quarantined the old files of this member", { reason: idle.text, path });
+  logger.log("warn", "quarantined the old files of this member", { reason: vacancy.text, path });
 }
 
-function open({ options, ports, cause }: Opening, plan?: BootstrapPlan): Promise<MemberStorage> {
+function open({ options, ports, cause }: Opening, plan?: FirstLogPlan): Promise<MemberStorage> {
   const recovery = cause.kind === "recovery" ? cause.recovery : undefined;
   return Storage.open(options, ports, {
     plan,
@@ -111,7 +111,7 @@ function open({ options, ports, cause }: Opening, plan?: BootstrapPlan): Promise
  * Opens the directory for etcd's flags or `quorate join`, or returns why it runs no member. `--rejoin` discards a
  * directory that the cluster does not know.
  */
-async function openUnlessDiscarded(opening: Opening): Promise<MemberStorage | IdleDirectory> {
+async function openUnlessDiscarded(opening: Opening): Promise<MemberStorage | Vacancy> {
   const { options, ports, cause } = opening;
   const { disk, logger } = ports;
   if (!(await prepareDirectory(options, ports))) return emptyDirectory;
@@ -133,12 +133,12 @@ async function openUnlessDiscarded(opening: Opening): Promise<MemberStorage | Id
 }
 
 /** Opens the directory for `quorate start`, or returns why it runs no member. Damaged files do not fail the start. */
-async function openUnlessIdle(opening: Opening): Promise<MemberStorage | IdleDirectory> {
+async function openUnlessVacant(opening: Opening): Promise<MemberStorage | Vacancy> {
   const { options, ports } = opening;
-  const idle = idleDirectory(opening);
-  if (idle?.condition !== "empty") await forgetReservation(options, ports.disk);
+  const vacancy = vacancyOf(opening);
+  if (vacancy?.condition !== "empty") await forgetReservation(options, ports.disk);
   try {
-    return idle ?? ((await prepareDirectory(options, ports)) ? await open(opening) : emptyDirectory);
+    return vacancy ?? ((await prepareDirectory(options, ports)) ? await open(opening) : emptyDirectory);
   } catch (error) {
     if (!isDamage(error)) throw error;
     return { condition: "damaged", text: toBootError(options, error).message };
@@ -170,8 +170,8 @@ export async function openDirectory(
   let lock: FileLock | undefined;
   try {
     if (hasPeers) lock = await lockDirectory(options, ports.disk);
-    const found = await (hasPeers ? openUnlessIdle(opening) : openUnlessDiscarded(opening));
-    if (!(found instanceof Storage)) return { ...opening, idle: found, lock };
+    const found = await (hasPeers ? openUnlessVacant(opening) : openUnlessDiscarded(opening));
+    if (!(found instanceof Storage)) return { ...opening, vacancy: found, lock };
     lock?.release();
     return found;
   } catch (error) {
@@ -184,17 +184,17 @@ export async function openDirectory(
 async function acceptPlan(
   directory: VacantDirectory,
   machine: WaitingMachine,
-  plan: BootstrapPlan,
+  plan: FirstLogPlan,
 ): Promise<Admission["plan"]> {
-  const { options, ports, idle } = directory;
+  const { options, ports, vacancy } = directory;
   const { mode } = ports;
   if (plan.kind === "join" || mode.kind !== "start") {
-    if (idle.condition !== "empty") await quarantineOldFiles(directory);
+    if (vacancy.condition !== "empty") await quarantineOldFiles(directory);
     return plan;
   }
   const reservation = machine.reservations?.reservation;
   invariant(reservation?.isDecided === true, "quorate start bootstraps a cluster by itself");
-  invariant(idle.condition === "empty", "a new cluster replaces the files of a member");
+  invariant(vacancy.condition === "empty", "a new cluster replaces the files of a member");
   await bootstrapDirectory(options, { ...ports, sha256: () => mode.peers.sha256() }, reservation, plan.memberId);
   return reservation;
 }
@@ -214,7 +214,7 @@ export async function awaitAdmission(
   try {
     const machine = new WaitingMachine(options, ports, watch(directory, isOutdated), memory);
     try {
-      const plan = await findJoinPlan(options, ports, machine);
+      const plan = await findFirstLogPlan(options, ports, machine);
       if (plan.kind !== "reopen")
         return { kind: "admitted", admission: { directory, plan: await acceptPlan(directory, machine, plan) } };
     } finally {
@@ -230,12 +230,12 @@ export async function awaitAdmission(
 
 /** Creates or opens the files of the admitted member. @throws BootError with one line for the operator. */
 export async function openAdmitted({ directory, plan }: Admission): Promise<MemberStorage> {
-  const { options, ports, idle, lock } = directory;
+  const { options, ports, vacancy, lock } = directory;
   try {
     await forgetReservation(options, ports.disk);
     // These flags were about the files that are quarantined now.
-    const fresh = idle.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };
-    if (ports.mode.kind === "start" || idle.condition !== "empty") await prepareDirectory(fresh, ports);
+    const fresh = vacancy.condition === "empty" ? options : { ...options, restored: false, trustCopy: false };
+    if (ports.mode.kind === "start" || vacancy.condition !== "empty") await prepareDirectory(fresh, ports);
     if ("kind" in plan) return await open({ ...directory, options: fresh }, plan);
     const bootstrapRows = [bootstrapRow, ...evictedPeersRows(plan.evictedPeers ?? [])];
     return await open({ ...directory, options: { ...options, bootstrapRows } });

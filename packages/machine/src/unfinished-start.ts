@@ -4,7 +4,7 @@ import type { Entry } from "@quorate/raft";
 import { BootError, initialLog, memberIdFor, type OpenedLog } from "@quorate/datadir";
 import type { MemberOptions } from "@quorate/member";
 import { findRemotes } from "./bootstrap.ts";
-import { planFirstStart } from "./first-start.ts";
+import { planFirstStart } from "./admission-loop.ts";
 import type { StartPorts } from "./start-ports.ts";
 
 /**

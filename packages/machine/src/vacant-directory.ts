@@ -1,19 +1,19 @@
 /** What the phases `opening` and `waiting-for-cluster` hand to each other. */
 import type { FileLock } from "@quorate/base";
-import type { BootstrapPlan, RemovalMarker } from "@quorate/datadir";
-import type { Handshake, IdleCondition, MemberOptions, Reservation } from "@quorate/member";
+import type { FirstLogPlan, RemovalMarker } from "@quorate/datadir";
+import type { Handshake, VacancyCondition, MemberOptions, Reservation } from "@quorate/member";
 import type { StartCause, StartPorts } from "./start-ports.ts";
 
 /** Why a directory runs no member. */
-export interface IdleDirectory extends Partial<RemovalMarker> {
-  readonly condition: IdleCondition;
+export interface Vacancy extends Partial<RemovalMarker> {
+  readonly condition: VacancyCondition;
   /** Describes the condition to the operator. */
   readonly text: string;
   /** See `PeersFacts`. */
   readonly leaving?: Handshake;
 }
 
-export const emptyDirectory: IdleDirectory = { condition: "empty", text: "it is empty" };
+export const emptyDirectory: Vacancy = { condition: "empty", text: "it is empty" };
 
 /** One opening of a directory. */
 export interface Opening {
@@ -24,12 +24,12 @@ export interface Opening {
 
 /** A directory that runs no member. Its lock lasts until the machine has opened its new log, or has stopped waiting. */
 export interface VacantDirectory extends Opening {
-  readonly idle: IdleDirectory;
+  readonly vacancy: Vacancy;
   readonly lock: FileLock | undefined;
 }
 
 export interface Admission {
   readonly directory: VacantDirectory;
   /** The plan for a new log. The reservation if `quorate init` has bootstrapped the directory. */
-  readonly plan: BootstrapPlan | Reservation;
+  readonly plan: FirstLogPlan | Reservation;
 }

@@ -27,10 +27,10 @@ import type { MachineMemory } from "./machine-state.ts";
 import type { PeersFacts } from "./peers-decision.ts";
 import { Reservations } from "./reservations.ts";
 import type { StartPorts } from "./start-ports.ts";
-import type { IdleDirectory } from "./vacant-directory.ts";
+import type { Vacancy } from "./vacant-directory.ts";
 
 /** The directory of a machine that waits. */
-export interface WatchedDirectory extends IdleDirectory {
+export interface WatchedDirectory extends Vacancy {
   /** Looks at the disk again. True if the condition may no longer hold, for example after a volume was mounted. */
   hasChanged(): boolean;
 }
@@ -156,7 +156,7 @@ export class WaitingMachine implements WaitingHost {
     // With `quorate init`, an operator has named this machine for the new cluster.
     if (clustersIn(reports).some(({ clusterId }) => clusterId === reservedId)) this.removed = undefined;
     return {
-      line: "start",
+      startKind: "start",
       condition: this.directory.condition,
       name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,

@@ -60,7 +60,7 @@ export {
   callersMax,
   clustersIn,
   type DivergedMember,
-  type IdleCondition,
+  type VacancyCondition,
   isLed,
   type MemberReport,
   ofKind,

@@ -10,7 +10,7 @@ import type { AuditOutput } from "./audit/audit-output.ts";
 import { admitHttpAdmin } from "./auth/login.ts";
 import { Passwords, startPasswordThread } from "./auth/passwords.ts";
 import { Users } from "./auth/users.ts";
-import { checkOpenedMember, findOptions, openServerPorts, type ServerParts } from "./boot/open-parts.ts";
+import { checkOpenedMember, findOptions, prepareServer, type ServerParts } from "./boot/open-parts.ts";
 import type { ServerOverrides } from "./boot/overrides.ts";
 import type { OpenStreams } from "./calls/open-streams.ts";
 import { Refusals } from "./calls/refusals/refusals.ts";
@@ -269,7 +269,7 @@ export class QuorateServer {
     logger: ZapLogger,
     overrides: ServerOverrides,
   ): Promise<MemberSetup<QuorateServer>> {
-    const parts = await openServerPorts(config, logger, overrides);
+    const parts = await prepareServer(config, logger, overrides);
     let isNew = false;
     return {
       ports: parts.ports,

@@ -6,7 +6,7 @@ import type { RemoteMember } from "../options.ts";
 import { clusterIdFor, memberIdFor } from "../records/ids.ts";
 
 /** How a member without a log starts: as part of a new cluster, or joining an existing one. */
-export type BootstrapPlan =
+export type FirstLogPlan =
   | {
       readonly kind: "new";
       readonly memberId: MemberId;

@@ -11,7 +11,7 @@ import {
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
 import { logStart, Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
 import type { StorageOptions, RemoteMember, StoragePorts } from "../options.ts";
-import { type BootstrapPlan, initialLog } from "./first-log.ts";
+import { type FirstLogPlan, initialLog } from "./first-log.ts";
 import { loggedSnapshot } from "./logged-snapshot.ts";
 
 /** An open log with its content. */
@@ -62,7 +62,7 @@ export async function createLog(
   options: StorageOptions,
   ports: StoragePorts,
   walDir: string,
-  plan: BootstrapPlan,
+  plan: FirstLogPlan,
 ): Promise<OpenedLog> {
   const { memberId, clusterId } = plan;
   ports.logger.log("info", "starting local member", {

@@ -18,7 +18,7 @@ import type { StorageOptions, RemoteMember, StoragePorts } from "../options.ts";
 import { BootError } from "./boot-error.ts";
 import { openState, restore, type State, type StorageEvents } from "./database.ts";
 import { diskErrorText } from "./disk-error-text.ts";
-import type { BootstrapPlan } from "./first-log.ts";
+import type { FirstLogPlan } from "./first-log.ts";
 import { forgetIdentity, IdentityFile, publishedDisk } from "./identity-file.ts";
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
 import { loggedMembers, type LoggedState, loggedState, possibleMemberships } from "./logged-state.ts";
@@ -49,7 +49,7 @@ export interface StorageParts {
 /** The hooks that a start runs while the files are opened. Each returns the log with the entries that it has added. */
 export interface OpeningSteps {
   /** The plan for a new log. Undefined if the directory has a log. */
-  readonly plan: BootstrapPlan | undefined;
+  readonly plan: FirstLogPlan | undefined;
   /** The command line names other machines. */
   readonly namesOthers: boolean;
   /** `quorate recover` has caused this start. */

@@ -27,12 +27,12 @@ export function readWitnessFile({ dataDir, initialClusterToken }: StorageOptions
   return { witnesses: stored.witnesses, hasLostData: stored.hasLostData };
 }
 
-export async function writeWitnessFile(options: StorageOptions, disk: Disk, memory: WitnessFile): Promise<void> {
+export async function writeWitnessFile(options: StorageOptions, disk: Disk, file: WitnessFile): Promise<void> {
   const { dataDir, initialClusterToken: token, unsafeNoFsync } = options;
   const path = witnessFilePath(dataDir);
-  if (memory.witnesses.length > 0 || memory.hasLostData) {
-    const isStored = JSON.stringify(readWitnessFile(options, disk)) === JSON.stringify(memory);
-    if (!isStored) await writeCheckedJson(disk, path, !unsafeNoFsync, () => ({ ...memory, token }));
+  if (file.witnesses.length > 0 || file.hasLostData) {
+    const isStored = JSON.stringify(readWitnessFile(options, disk)) === JSON.stringify(file);
+    if (!isStored) await writeCheckedJson(disk, path, !unsafeNoFsync, () => ({ ...file, token }));
   } else if (disk.info(path) !== undefined) {
     removeOwn(disk, path);
     await disk.syncDirectory(`${dataDir}/member`);

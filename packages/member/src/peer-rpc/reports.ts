@@ -27,7 +27,7 @@ import { type DivergentWrites, divergentWritesSchema } from "./branch.ts";
 
 /** Why a machine runs no member. `ended`: its member was removed, or its timeline was evicted. */
 export const conditions = ["empty", "damaged", "ended"] as const;
-export type IdleCondition = (typeof conditions)[number];
+export type VacancyCondition = (typeof conditions)[number];
 
 export interface WaitingReport {
   readonly kind: "waiting";
@@ -41,7 +41,7 @@ export interface WaitingReport {
   readonly peers: readonly string[];
   /** The URLs in `peers`, and those of the members that have called the machine. */
   readonly seedPeers: readonly string[];
-  readonly condition: IdleCondition;
+  readonly condition: VacancyCondition;
   readonly reservation: Reservation | undefined;
 }
 

@@ -24,7 +24,7 @@ import { hasWalFiles, memberOptions } from "./member-options.ts";
 import type { ServerOverrides } from "./overrides.ts";
 
 /** What a server has before its data directory is opened. */
-export interface ServerPorts {
+export interface PreparedServer {
   readonly config: ServerConfig;
   readonly logger: ZapLogger;
   readonly overrides: ServerOverrides;
@@ -38,7 +38,7 @@ export interface ServerPorts {
 }
 
 /** What a server needs before it can be created. */
-export interface ServerParts extends ServerPorts {
+export interface ServerParts extends PreparedServer {
   readonly options: MemberOptions;
   readonly storage: Storage;
   readonly clusterKeyCheck: ClusterKeyCheck;
@@ -47,11 +47,11 @@ export interface ServerParts extends ServerPorts {
 }
 
 /** @throws BootError or the listener's error, one line for the operator. */
-export async function openServerPorts(
+export async function prepareServer(
   config: ServerConfig,
   logger: ZapLogger,
   overrides: ServerOverrides,
-): Promise<ServerPorts> {
+): Promise<PreparedServer> {
   const { portFor, clock = new NodeClock() } = overrides;
   await checkAddresses(config);
   const tls = await (overrides.openTls?.() ?? openTlsPolicies(config, logger));
@@ -104,7 +104,7 @@ export async function openServerPorts(
  * @param isFirst this process has not started a member yet.
  */
 export async function findOptions(
-  { config, logger, overrides, ports, tls, access }: ServerPorts,
+  { config, logger, overrides, ports, tls, access }: PreparedServer,
   isFirst: boolean,
 ): Promise<{ readonly options: MemberOptions; readonly isNew: boolean }> {
   warnOfMode(config.dataDir, ports.disk, logger);
@@ -129,7 +129,7 @@ interface OpenedMember {
 
 /** Runs the checks between the opening of the files and the start of the member. Closes `storage` if one fails. */
 export async function checkOpenedMember(
-  parts: ServerPorts,
+  parts: PreparedServer,
   { options, storage, cause, isNew }: OpenedMember,
 ): Promise<ServerParts> {
   const { config, logger, overrides, ports, dial, jwt } = parts;

@@ -1,6 +1,6 @@
 /**
  * Adds a machine as a member, and replaces a member whose disk is lost. This is the cluster's part of `--rejoin` and
- * `quorate start`; `machine/first-start.ts` sends the request.
+ * `quorate start`; `machine/admission-loop.ts` sends the request.
  *
  * Suppose that m3 is wiped, and asks m1 and m2 to join again. It must not keep its ID, because it has forgotten its
  * votes and acknowledgements. But a request with the name m3 does not prove a loss. It may come from a second, empty

@@ -1,4 +1,9 @@
-/** The start of a member without a log: collects the facts for `decideStart`, and carries out its decision. */
+/**
+ * The loop of a machine without a log, which is new or was wiped. Each round collects facts, decides and acts.
+ *
+ * With `quorate start`, `WaitingMachine.facts` collects the facts, and `peers-decision.ts` decides. In the other modes,
+ * `collectFacts` and `start-decision.ts` do that.
+ */
 import { hexId, invariant, type MemberId, LogThrottle, toClusterId, rpcFailureText } from "@quorate/base";
 import {
   branchOutcomeOf,
@@ -15,7 +20,7 @@ import {
 } from "@quorate/member";
 import {
   BootError,
-  type BootstrapPlan,
+  type FirstLogPlan,
   emptyWitnessFile,
   memberIdFor,
   newCluster,
@@ -65,7 +70,7 @@ const waitingFor = (options: MemberOptions, obstacle: Obstacle): Waiting => ({
   obstacle,
 });
 
-function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): BootstrapPlan {
+function joinPlan({ clusterId, members }: RemoteCluster, memberId: MemberId): FirstLogPlan {
   return {
     kind: "join",
     memberId,
@@ -100,16 +105,16 @@ async function askSeedPeer(options: MemberOptions, { rpc }: StartPorts, urls: Ur
 /** @param asksAlways asks the seed peers even if `decideStart` does not need their answers. */
 async function collectFacts(options: MemberOptions, ports: StartPorts, asksAlways = false): Promise<StartFacts> {
   const { initialCluster, initialClusterToken: token, name } = options;
-  const line = ports.mode.kind === "join" ? "join" : options.initialClusterState;
+  const startKind = ports.mode.kind === "join" ? "join" : options.initialClusterState;
   const rejoin = options.rejoin === true ? "on" : "off";
-  const memory = readWitnessFile(options, ports.disk);
+  const witnessFile = readWitnessFile(options, ports.disk);
   const others = new Map([...initialCluster].filter(([other]) => other !== name));
   // Earlier witnesses are asked only after a loss of data. Otherwise only the members in `--initial-cluster` matter.
   const all = new Map(
-    [...(memory.hasLostData ? memory.witnesses : []), ...others.values()].map((urls) => [urls.join(), urls]),
+    [...(witnessFile.hasLostData ? witnessFile.witnesses : []), ...others.values()].map((urls) => [urls.join(), urls]),
   );
   const ask = async (urls: Urls): Promise<SeedPeerAnswer> =>
-    asksAlways || needsAnswers({ line, rejoin })
+    asksAlways || needsAnswers({ startKind, rejoin })
       ? await askSeedPeer(options, ports, urls)
       : { urls, cluster: undefined, finding: undefined };
   const seedPeers = await Promise.all([...all.values()].map(ask));
@@ -117,9 +122,10 @@ async function collectFacts(options: MemberOptions, ports: StartPorts, asksAlway
   const { clusterId, members } = newCluster(initialCluster, token);
   const initial = { clusterId, self: memberIdFor(peerUrls, token), ids: members.map(({ id }) => id) };
   const awaited = options.bootstrapsWithMajority === true ? new Map() : others;
-  return { line, rejoin, peerUrls, awaited, initial, seedPeers, memory };
+  return { startKind, rejoin, peerUrls, awaited, initial, seedPeers, witnessFile };
 }
 
+/** `member/controllers/joining/rejoin-handler.ts` answers this call, even for a machine that was never a member. */
 async function askLeader(joiner: JoinerInfo, { rpc }: StartPorts, urls: Urls): Promise<JoinDecision> {
   const result = await rpc.call(urls, "rejoin", joiner, { workMs: decideMs });
   if (result.kind === "answer") return result.value;
@@ -151,12 +157,12 @@ async function act(
   ports: StartPorts,
   facts: StartFacts | PeersFacts,
   machine: WaitingMachine,
-): Promise<BootstrapPlan | Waiting | Reopen> {
-  const { action, memory } = decideStart(facts);
-  const line = facts.line === "start" ? "quorate start" : "--rejoin";
+): Promise<FirstLogPlan | Waiting | Reopen> {
+  const { action, witnessFile } = decideStart(facts);
+  const logPrefix = facts.startKind === "start" ? "quorate start" : "--rejoin";
   if (machine.reservations !== undefined)
-    machine.reservations.isApplying = action.kind === "ask-leader" || action.kind === "enter";
-  await writeWitnessFile(options, ports.disk, memory);
+    machine.reservations.isApplying = action.kind === "ask-leader" || action.kind === "join-etcd";
+  await writeWitnessFile(options, ports.disk, witnessFile);
   switch (action.kind) {
     case "bootstrap":
       return await planNew(options, ports);
@@ -170,7 +176,7 @@ async function act(
           return obstacle && waitingFor(options, obstacle);
         },
       });
-    case "apply": {
+    case "ask-by-client-api": {
       invariant(ports.mode.kind === "join", "only quorate join has a joiner");
       const assigned = await ports.mode.joiner.apply(machine);
       return "waitsFor" in assigned
@@ -178,18 +184,22 @@ async function act(
         : joinPlan(assigned, assigned.memberId);
     }
     case "ask-leader": {
-      if (facts.line === "start") assertLeavesNoWrite(facts, action.urls);
+      if (facts.startKind === "start") assertLeavesNoWrite(facts, action.urls);
       const decision = await askLeader(machine.joiner, ports, action.urls);
       if (decision.kind === "absent") {
-        if (facts.line !== "start") return await act(options, ports, { ...facts, rejoin: "declined" }, machine);
+        if (facts.startKind !== "start") return await act(options, ports, { ...facts, rejoin: "declined" }, machine);
         return { kind: "wait", reason: waitingText(options, { kind: "operator" }, []) };
       }
       if (decision.kind === "join") {
-        ports.logger.log("info", `${line}: joining the running cluster`, { "local-member-id": hexId(decision.id) });
+        ports.logger.log("info", `${logPrefix}: joining the running cluster`, {
+          "local-member-id": hexId(decision.id),
+        });
         return joinPlan(decision, decision.id);
       }
       if (decision.kind === "wait") return { kind: "wait", reason: decision.reason };
-      throw new BootError(`${line}: ${decision.reason}; stop it first, or give this member another name and peer URL`);
+      throw new BootError(
+        `${logPrefix}: ${decision.reason}; stop it first, or give this member another name and peer URL`,
+      );
     }
     case "keep-reservation": {
       invariant(machine.directory.condition === "empty", "a machine with files bootstraps a cluster");
@@ -200,17 +210,20 @@ async function act(
       if (self !== undefined) return { kind: "new", memberId: self.id, clusterId, members };
       throw new BootError(`quorate init has met --data-dir ${options.dataDir} under another name; correct --name`);
     }
-    case "enter": {
+    case "join-etcd": {
       invariant(machine.directory.condition === "empty", "a machine quarantines its files for a cluster of etcd");
       const reason = await machine.checkVersion(action.cluster.members);
       return reason === undefined ? joinPlan(action.cluster, action.id) : { kind: "wait", reason };
     }
-    case "await":
+    case "wait-for-peers":
       // Check the version first. Otherwise the advice could make the operator add a member that can never start.
       if (action.need.kind === "own-member") await machine.checkVersion(action.need.members);
-      if (action.need.kind === "quorum" && facts.line === "start" && facts.condition === "damaged")
+      if (action.need.kind === "quorum" && facts.startKind === "start" && facts.condition === "damaged")
         return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };
-      return { kind: "wait", reason: waitingText(options, action.need, facts.line === "start" ? facts.reports : []) };
+      return {
+        kind: "wait",
+        reason: waitingText(options, action.need, facts.startKind === "start" ? facts.reports : []),
+      };
     case "reopen":
       return reopen;
     case "stop":
@@ -238,11 +251,11 @@ const waitMessages: Readonly<Record<StartMode["kind"] | "rejoin", string>> = {
  *
  * @throws BootError if the flags contradict each other or the cluster.
  */
-export async function findJoinPlan(
+export async function findFirstLogPlan(
   options: MemberOptions,
   ports: StartPorts,
   machine: WaitingMachine,
-): Promise<BootstrapPlan | Reopen> {
+): Promise<FirstLogPlan | Reopen> {
   const { clock, disk, logger, mode } = ports;
   const hasFlags = mode.kind === "flags";
   const message = waitMessages[hasFlags && options.rejoin === true ? "rejoin" : mode.kind];
@@ -270,12 +283,12 @@ export async function findJoinPlan(
   }
 }
 
-/** Like `findJoinPlan` with etcd's flags, for a log that is open but has no entries. */
-export async function planFirstStart(options: MemberOptions, given: StartPorts): Promise<BootstrapPlan> {
+/** Like `findFirstLogPlan` with etcd's flags, for a log that is open but has no entries. */
+export async function planFirstStart(options: MemberOptions, given: StartPorts): Promise<FirstLogPlan> {
   const ports: StartPorts = given.mode.kind === "start" ? { ...given, mode: { kind: "flags" } } : given;
   const machine = new WaitingMachine(options, ports, { ...emptyDirectory, hasChanged: () => false });
   try {
-    const plan = await findJoinPlan(options, ports, machine);
+    const plan = await findFirstLogPlan(options, ports, machine);
     invariant(plan.kind !== "reopen", "an open log has changed");
     return plan;
   } finally {
