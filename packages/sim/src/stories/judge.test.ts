@@ -100,3 +100,11 @@ test.each([
 ])("a stall after the loss of one voter of three in '%s' breaks the rule %s", async (text, rule) => {
   expect(await endingOf(text, "wipe", cutAllLinks)).toBe(rule);
 });
+
+test("a copy that continues an earlier timeline next to a later one has forked the cluster", async () => {
+  expect(await endingOf("one; wipe m1; grow; put-back m1 copy-1 without m2")).toBe("advised");
+});
+
+test("a cluster that stalls is stuck if no directory has its earlier timeline any more", async () => {
+  expect(await endingOf("one; wipe m1; grow; wait without m2", "wait", cutAllLinks)).toBe("stuck");
+});

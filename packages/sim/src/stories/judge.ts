@@ -148,6 +148,7 @@ export class Judge {
       for (const write of lacking)
         if (!write.conflictingKeys.some((conflictingKey) => holds(member, conflictingKey)))
           this.#onLoss(write, cluster);
+        else if (write.excuse === undefined) this.#noteFork(write.key);
       for (const write of lacking) write.isRolledBack ||= cluster.every(({ past }) => isOlderThan(past, write.key));
       const conflictingKeys = lacking.map((write) => write.key);
       leaveOut(cluster, conflictingKeys);
@@ -170,7 +171,12 @@ export class Judge {
     write.excuse = this.#excuseFor(write.key, cluster);
     check(write.excuse !== undefined, "loss", () => `${namesOf(cluster)} serve without the write ${write.key}`);
     this.#site.note(`${write.key} may be missing: ${write.excuse}`);
-    this.hasForked ||= this.#site.machines.some(({ past }) => past.writes.includes(write.key));
+    this.#noteFork(write.key);
+  }
+
+  /** A cluster serves without this write. That is a fork if a directory still has it. */
+  #noteFork(key: string): void {
+    this.hasForked ||= this.#site.machines.some(({ past }) => past.writes.includes(key));
   }
 
   /** Each answer is an intended loss, or a row of "Lost and older disks" in docs/reference/known-issues.md. */

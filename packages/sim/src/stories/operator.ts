@@ -49,7 +49,9 @@ export async function addMember(site: Site, machine: StoryMachine): Promise<bool
 export async function removeMember(site: Site, machine: StoryMachine): Promise<boolean> {
   return await command(site, async (leader) => {
     // The address of a member that has just moved may not be recorded yet.
-    const id = idAt(leader, machine) ?? (machine.member && leader.stateMachine.membership.get(machine.member.id)?.id);
+    const isNamed = ({ name }: { readonly name: string }): boolean =>
+      machine.successor === undefined && name === machine.memberName;
+    const id = idAt(leader, machine) ?? leader.stateMachine.membership.list().find(isNamed)?.id;
     // A removal that times out may still be committed.
     machine.askedRemoval ??= id;
     if (id !== undefined) await leader.changes.remove(id);

@@ -74,6 +74,7 @@ test.each([
   "three start; isolate m1; replace m2",
   "grown start; reimage m1 m2; neighbour m1",
   "grown start; recover m2; neighbour m1",
+  "three start; move m2; replace m4; overwrite m3 copy-3 without m1",
 ])("the story '%s' loses no write", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: expect.stringMatching(/served|advised/) });
 });
