@@ -1,6 +1,7 @@
 /** Steps in which the surroundings of a machine are wrong, or in which other machines with the same key appear. */
 import { check } from "../invariants/violation.ts";
 import { simulateInit } from "./commands.ts";
+import { newPast, type StoryMachine } from "./machine.ts";
 import { moveDirectory } from "./operator.ts";
 import { empty } from "./start-steps.ts";
 import { type StepRunner, startMembers } from "./step-context.ts";
@@ -10,7 +11,11 @@ import type { MachineKind } from "./story.ts";
 const wrongMs = 7000;
 /** A member that has a leader notices new seed peers within this time. Until then, `init` may refuse an old address. */
 const seedPeerRoundMs = 11_000;
+/** A process notices another mount or address within this time. */
+const hostPollMs = 1500;
 const autoscaleRounds = 3;
+
+const hostOf = ({ url }: StoryMachine): string => new URL(url).hostname;
 
 /** An outsider with the name of a member runs while that member reboots. */
 const impostor =
@@ -50,6 +55,51 @@ export const machineActions: Readonly<Record<MachineKind, StepRunner>> = {
       machine.turnOn();
     }
     if (volumes.some(({ past }) => past.writes.length > 0)) await simulateInit(site, { seedPeers: machines });
+    return true;
+  },
+  // A machine boots without its volume, and may replace its member. The volume then arrives under the running process.
+  "mount-over": async (context) => {
+    const { site, machine, judge } = context;
+    const { past } = machine;
+    machine.turnOff();
+    const volume = machine.mount(undefined);
+    machine.past = newPast("emptied");
+    startMembers(context);
+    await site.until(() => machine.isReady, wrongMs);
+    await judge.write();
+    // The files of a member that was replaced are as good as lost.
+    machine.past = machine.isUp ? { ...past, kind: "outdated" } : past;
+    machine.mount(volume);
+    await site.sleep(hostPollMs);
+    return true;
+  },
+  // The machines get new addresses under their running processes. The seed peers follow as in DNS.
+  readdress: async (context) => {
+    const { site, machines } = context;
+    startMembers(context);
+    for (const machine of machines) {
+      const { url: old } = machine;
+      machine.setAddress(`${hostOf(machine)}n`);
+      for (const one of site.machines) one.seedPeers = one.seedPeers?.map((url) => (url === old ? machine.url : url));
+      if (machine.overrides.advertisePeerUrls === undefined) continue;
+      // The operator must correct an address that the command line has.
+      machine.turnOff();
+      machine.advertise(machine.memberName);
+      machine.turnOn();
+    }
+    await site.sleep(hostPollMs);
+    return true;
+  },
+  // A machine boots before its network has given it an address.
+  "address-late": async (context) => {
+    const { site, machine, judge } = context;
+    machine.turnOff();
+    machine.setAddress(undefined);
+    startMembers(context);
+    await site.sleep(hostPollMs);
+    await judge.write();
+    machine.setAddress(hostOf(machine));
+    await site.sleep(hostPollMs);
     return true;
   },
   // One start advertises an address that no other machine reaches.

@@ -88,11 +88,15 @@ function surroundingSteps({ members, abandoned, hasSides }: Inventory): StorySte
   const choices = atEach(["keep"], hasSides ? [...members, ...abandoned] : []);
   const allButOne = members.length > 2 ? members.map((name) => without(members, name)) : [];
   return [
-    ...atEach(["mount-late", "clone", "neighbour"], members),
-    ...atEach([...drillKinds, "isolate", "slow", "misaddress", "namesake"], members.length > 1 ? members : []),
+    ...atEach(["mount-late", "readdress", "address-late", "clone", "neighbour"], members),
+    ...atEach(
+      [...drillKinds, "isolate", "slow", "mount-over", "misaddress", "namesake"],
+      members.length > 1 ? members : [],
+    ),
     ...(members.length > 1 ? [members, ...allButOne] : []).map(
       (machines): StoryStep => ({ kind: "mount-late", machines }),
     ),
+    ...(members.length > 1 ? [{ kind: "readdress", machines: members } as const] : []),
     { kind: "rename", machines: members },
     ...allButOne.map((machines): StoryStep => ({ kind: "reimage", machines })),
     ...(members.length === 3 ? [{ kind: "autoscale", machines: [] } as const] : []),

@@ -22,7 +22,18 @@ const partitionKinds = ["isolate", "slow", "idle-drill", "drill", "split", "spli
 export type PartitionKind = (typeof partitionKinds)[number];
 
 /** See `machine-steps.ts`. */
-const machineKinds = ["mount-late", "misaddress", "rename", "clone", "namesake", "neighbour", "autoscale"] as const;
+const machineKinds = [
+  "mount-late",
+  "mount-over",
+  "readdress",
+  "address-late",
+  "misaddress",
+  "rename",
+  "clone",
+  "namesake",
+  "neighbour",
+  "autoscale",
+] as const;
 export type MachineKind = (typeof machineKinds)[number];
 
 /** `steps.ts` says what each of them does. */
