@@ -69,7 +69,7 @@ function refusalOfKeep(
     case "unknown-member":
       return unchangedError(
         `--keep ${member} is no member that answers`,
-        `Start it, or correct the name. These answer: ${listText(decision.members) || "none"}.${silence}`,
+        `Start it, add it to --peers, or correct the name. These answer: ${listText(decision.members) || "none"}.${silence}`,
       );
     case "ambiguous":
       return unchangedError(
