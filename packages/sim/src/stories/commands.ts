@@ -33,12 +33,13 @@ export interface CommandRun {
   readonly without?: readonly StoryMachine[];
   /** The command is killed when it has sent this number of requests that change a machine. */
   readonly cut?: number | undefined;
+  readonly onError?: (error: LifecycleError) => void;
 }
 
 /** Returns whether the command has succeeded. */
 async function run(
   site: Site,
-  { seedPeers, cut, on = site.workstation, without = [] }: CommandRun,
+  { seedPeers, cut, on = site.workstation, without = [], onError }: CommandRun,
   command: (ports: ToolPorts) => Promise<unknown>,
 ): Promise<boolean> {
   const { network, scheduler, plan, workstation } = site;
@@ -63,8 +64,10 @@ async function run(
     .then(
       () => void (hasSucceeded = true),
       (error: unknown) => {
-        if (error instanceof LifecycleError) site.note(`  the command has failed: ${error.message}`);
-        else site.failure ??= new Error(`a command broke: ${String(error)}`, { cause: error });
+        if (error instanceof LifecycleError) {
+          site.note(`  the command has failed: ${error.message}`);
+          onError?.(error);
+        } else site.failure ??= new Error(`a command broke: ${String(error)}`, { cause: error });
       },
     )
     .finally(() => void (process.alive = false));

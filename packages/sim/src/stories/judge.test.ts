@@ -108,3 +108,14 @@ test("a copy that continues an earlier timeline next to a later one has forked t
 test("a cluster that stalls is stuck if no directory has its earlier timeline any more", async () => {
   expect(await endingOf("one; wipe m1; grow; wait without m2", "wait", cutAllLinks)).toBe("stuck");
 });
+
+test("old members cannot know of a recovered one that has no address", async () => {
+  expect(await endingOf("three start; recover m1 cut-2; address-late m1")).toMatch(/served|advised/);
+});
+
+test("old members lose a write if they serve although a recovered one has its address", async () => {
+  const dropMessages = ({ site }) => {
+    for (const link of site.linksOf(site.machine("m1"))) link.setCut(true);
+  };
+  expect(await endingOf("three start; recover m1; wait", "wait", dropMessages)).toBe("loss");
+});

@@ -85,7 +85,7 @@ export class StoryMachine extends SimNode {
     const urls = this.member?.stateMachine.membership.list().map(({ peerUrls }) => peerUrls) ?? [
       ...this.initialCluster.cluster.values(),
     ];
-    return other !== this && !this.isCutOff && !other.isCutOff && urls.flat().includes(other.url);
+    return other !== this && !this.isCutOff && !other.isCutOff && other.hasAddress && urls.flat().includes(other.url);
   }
 
   /** Gives it the line of `quorate start`. */

@@ -1,5 +1,6 @@
 /** An operator of `quorate start` does what the running machines print, until all members serve in one cluster. */
 import { hexId } from "@quorate/base";
+import type { LifecycleError } from "@quorate/machine";
 import { check } from "../invariants/violation.ts";
 import { simulateKeep } from "./commands.ts";
 import type { Judge } from "./judge.ts";
@@ -24,7 +25,12 @@ export async function makeChoice(site: Site, judge: Judge): Promise<boolean> {
     site.members.some((one) => one.isUp && [one.memberName, one.url].includes(word)),
   );
   const member = wanted[(site.plan.seed >>> 0) % wanted.length] ?? "";
-  if (!(await simulateKeep(site, judge, { seedPeers: [printer] }, member))) await site.sleep(retryMs);
+  let advice = "";
+  const onError = (error: LifecycleError): void => void (advice = error.explanation);
+  const isKept =
+    (await simulateKeep(site, judge, { seedPeers: [printer], onError }, member)) ||
+    (advice.includes("add it to --peers") && (await simulateKeep(site, judge, { seedPeers: site.members }, member)));
+  if (!isKept) await site.sleep(retryMs);
   await site.settle();
   return true;
 }

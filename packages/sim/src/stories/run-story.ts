@@ -181,7 +181,15 @@ class StoryRun {
     if (this.#serving.length > 0) {
       if (site.line !== "start") return { kind: "served" };
       await this.#checkHealing();
-      return { kind: (await followPrintedAdvice(site, this.#judge)) || hasChosen ? "advised" : "served" };
+      if (this.#serving.some(({ isAbandoned }) => !isAbandoned) || site.members.some(choiceOf))
+        return { kind: (await followPrintedAdvice(site, this.#judge)) || hasChosen ? "advised" : "served" };
+      // Only machines serve that the operator has given up. The members may need more than their stop.
+      for (const machine of site.machines) if (machine.isAbandoned) machine.turnOff();
+      await this.#settleAndWrite();
+      if (this.#serving.length > 0) {
+        await followPrintedAdvice(site, this.#judge);
+        return { kind: "advised" };
+      }
     }
     check(!this.#judge.isHarmless, "stuck", () => "the story is harmless, but no cluster serves");
     if (await followAdvice(site, this.#judge)) await this.#settleAndWrite();

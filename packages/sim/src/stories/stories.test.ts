@@ -50,6 +50,7 @@ test.each([
   "grown start; neighbour m2; roll-back-silently m1 copy-0 without m4; replace m4",
   "three start; move m1; slow m2; lose-log m2 m3",
   "one start; grow; drill m2; cut-log m1",
+  "one start; move m1; boot m1; init-from m2",
   "grown start; grow; split-removed m3; cut-log m1 m2 without m4",
   "standby start; split-removed m2; grow; damage-log m1 m3 m4 without m5",
   "grown start; autoscale; wipe m6; autoscale; split m9; init-from m8 m9; slow m9; misaddress m8",
@@ -74,6 +75,7 @@ test.each([
   "three start; isolate m1; replace m2",
   "grown start; reimage m1 m2; neighbour m1",
   "grown start; recover m2; neighbour m1",
+  "grown start; recover m1 twice; address-late m1",
   "three start; move m2; replace m4; overwrite m3 copy-3 without m1",
 ])("the story '%s' loses no write", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: expect.stringMatching(/served|advised/) });
@@ -101,6 +103,10 @@ test.each([
   ["three start; clone m1", /x1: this directory has started at another address/],
   ["three start; namesake m1", /x1: .*has been silent for replace-after/],
   ["three start; neighbour m1; recover m2", /recover: force from m2/],
+  ["three start; mount-over m1", /replacing a member.*m1 chooses its settings again.*m1: quarantined the old files/s],
+  ["three start; readdress m1", /the address of this machine is now m1n/],
+  ["three start; readdress m1 m2 m3", /the address of this machine is now m3n/],
+  ["three start; address-late m1", /does not have the stored address.*m2, m3 acknowledge.*is now m1\n/s],
   ["three start; autoscale", /m4, m5, m6 acknowledge/],
   ["three start; mount-late m1 m2 m3", /chooses its settings again: .* as after a mount/],
 ])("the story '%s' with quorate start drops no write unasked", async (text, line) => {
@@ -116,6 +122,8 @@ test.each([
   ["three start; split m1; restart m2 m3 m1", /step: restart(?!.*m2, m3 acknowledge.*end: all)/s],
   ["standby start; drill m4; keep m1 cut-3; misaddress m4", /step: misaddress.*m1, m2, m3 acknowledge.*end: all/s],
   ["three start; move m1 without m2; boot m1", /stops serving: This member also runs at/],
+  ["grown start; init-from m2 m3; readdress m1", /--keep m\d is no member that answers.*keep m\d: /s],
+  ["grown start; readdress m1 m2 m3; recover m2 twice", /--keep m\d is no member that answers.*keep m\d: /s],
   ["grown start; recover m2; recover m3 cut-2", /m1, m2, m3 acknowledge w[6-9]/],
 ])("the story '%s' waits for an operator", async (text, line) => {
   expect(await timelineOf(text, "advised")).toMatch(line);
