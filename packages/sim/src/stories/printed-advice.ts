@@ -27,9 +27,11 @@ export async function makeChoice(site: Site, judge: Judge): Promise<boolean> {
   const member = wanted[(site.plan.seed >>> 0) % wanted.length] ?? "";
   let advice = "";
   const onError = (error: LifecycleError): void => void (advice = error.explanation);
-  const isKept =
-    (await simulateKeep(site, judge, { seedPeers: [printer], onError }, member)) ||
-    (advice.includes("add it to --peers") && (await simulateKeep(site, judge, { seedPeers: site.members }, member)));
+  let isKept = await simulateKeep(site, judge, { seedPeers: [printer], onError }, member);
+  if (advice.includes("add it to --peers")) {
+    printer.setSeedPeers(site.members);
+    isKept = await simulateKeep(site, judge, { seedPeers: site.members }, member);
+  }
   if (!isKept) await site.sleep(retryMs);
   await site.settle();
   return true;

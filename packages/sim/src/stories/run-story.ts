@@ -13,6 +13,7 @@ import { Site } from "./site.ts";
 import type { Backup } from "./step-context.ts";
 import { actions } from "./steps.ts";
 import { type StoryStep, stepText, type Story, storyText } from "./story.ts";
+import { makeRoomForQuarantine } from "./tools.ts";
 
 export type StoryOutcome =
   /** `advised`: the cluster or a member was stuck, and serves since the operator has followed the advice. */
@@ -37,6 +38,7 @@ class StoryRun {
   constructor(story: Story, print: ((line: string) => void) | undefined) {
     this.#story = story;
     this.site = new Site(crc32cUpdate(0, utf8Encode(storyText(story))), story.line, print);
+    this.site.onExit = (machine) => makeRoomForQuarantine(this.site, machine);
     this.#judge = new Judge(this.site);
   }
 

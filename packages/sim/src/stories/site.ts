@@ -65,6 +65,8 @@ export class Site implements NodeWorld {
   readonly clusterIds: Set<bigint> = new Set();
   /** An error of a member that no step explains. */
   failure: Error | undefined;
+  /** Called when the process of a machine has ended by itself, before the next one starts. */
+  onExit: (machine: StoryMachine) => void = ignore;
   readonly #print: ((line: string) => void) | undefined;
 
   /** @param print receives the timeline, with the warnings of the members. */
@@ -177,6 +179,7 @@ export class Site implements NodeWorld {
     this.network.closePorts(machine, () => !machine.isAlive);
     if (!machine.isOn || machine.downReason === "restarting") return;
     machine.exitedUs = this.scheduler.nowUs;
+    this.onExit(machine);
     if (machine.downReason === "removed" && !machine.removalUnconfirmed) return;
     const { boots } = machine;
     this.scheduler.after(restartMs * 1000, EventKind.supervisor, undefined, () => {

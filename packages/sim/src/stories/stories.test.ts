@@ -75,6 +75,8 @@ test.each([
   "three start; isolate m1; replace m2",
   "grown start; reimage m1 m2; neighbour m1",
   "grown start; recover m2; neighbour m1",
+  "three start; mount-over m2; mount-over m2; split-removed m1; lose-log m2",
+  "standby start; split-removed m2; neighbour m1; split-removed m5; idle-drill m4",
   "grown start; recover m1 twice; address-late m1",
   "three start; move m2; replace m4; overwrite m3 copy-3 without m1",
 ])("the story '%s' loses no write", async (text) => {

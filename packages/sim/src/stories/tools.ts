@@ -22,6 +22,15 @@ export function toolOn({ scheduler, plan }: Site, machine: StoryMachine): Restor
   };
 }
 
+/** A machine keeps only two quarantined directories. If its last start has asked for that, the operator renames one. */
+export function makeRoomForQuarantine(site: Site, machine: StoryMachine): void {
+  const name = /holds (\S+) and \S+ already; move one of them away/.exec(machine.startError)?.[1];
+  if (name === undefined || machine.downReason !== "refused") return;
+  site.note(`the operator moves ${name} away on ${machine.name}`);
+  toolOn(site, machine).disk.rename(`${paths.data}/${name}`, `${paths.data}/kept-${name}`);
+  machine.advice.delete(machine.startError);
+}
+
 export function readFile({ disk }: RestorePorts, path: string): Buffer {
   const file = disk.open(path, "read");
   const bytes = Buffer.alloc(file.size());
