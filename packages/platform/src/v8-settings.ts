@@ -4,6 +4,7 @@
  */
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { limitGarbage } from "./garbage-limit.ts";
 import { residentBytes } from "./process-facts.ts";
 
 const roomyBytes = 1024 ** 3;
@@ -83,6 +84,7 @@ export function tuneV8(memoryLimitBytes: number): void {
   if (bound !== undefined) boundSemiSpace(bound);
   if (memoryLimitBytes < roomyBytes && !process.execArgv.some((option) => /heap.growing/.test(option)))
     adaptHeapGrowth(memoryLimitBytes);
+  limitGarbage(memoryLimitBytes);
 }
 
 /** Lets `tuneV8` take effect only after `ms`, and calls `before` just before that. It does not keep the process alive. */

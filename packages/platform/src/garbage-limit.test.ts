@@ -1,0 +1,39 @@
+import { execFileSync } from "node:child_process";
+import { buildSync } from "esbuild";
+import { expect, test } from "vitest";
+import { isCollectionDue } from "./garbage-limit.ts";
+
+const mib = 2 ** 20;
+
+test.each([
+  ["below two thirds of the limit", 341, 80, 200, false],
+  ["garbage within a quarter of what is left", 352, 80, 40, false],
+  ["more garbage than that", 352, 80, 41, true],
+  ["a 32nd of the limit, although nothing is left", 600, 80, 16, false],
+  ["more garbage than that, although nothing is left", 600, 80, 17, true],
+  ["a heap whose collection would take too long", 500, 193, 200, false],
+])("a process with 512 MiB decides on a pause for its garbage: %s", (_, resident, heap, grown, isDue) => {
+  const facts = { residentBytes: resident * mib, heapBytes: heap * mib, grownBytes: grown * mib };
+  expect(isCollectionDue({ limitBytes: 512 * mib, ...facts })).toBe(isDue);
+});
+
+test("the running Node frees old buffers near the memory limit, long before V8 would", () => {
+  const contents = `import { limitGarbage } from "./garbage-limit.ts";
+    const turn = () => new Promise(setImmediate);
+    let buffers = Array.from({ length: 8 }, () => Buffer.alloc(${mib}));
+    const dead = new WeakRef(buffers[0]);
+    const allocate = async () => {
+      for (let i = 0; i < 30; i++, await turn()) globalThis.young = Array.from({ length: 5000 }, (_, i) => ({ i }));
+    };
+    await allocate();
+    await allocate();
+    limitGarbage(${32 * mib});
+    buffers = [Buffer.alloc(${2 * mib})];
+    await allocate();
+    process.stdout.write(JSON.stringify([dead.deref() === undefined, buffers.length, typeof gc]));`;
+  const stdin = { contents, resolveDir: import.meta.dirname };
+  const program = buildSync({ stdin, bundle: true, format: "esm", platform: "node", write: false }).outputFiles[0].text;
+  const run = (input: string) =>
+    JSON.parse(execFileSync(process.execPath, ["--input-type=module"], { input, encoding: "utf8" }));
+  expect(run(program)).toEqual([true, 1, "undefined"]);
+});

@@ -1,0 +1,68 @@
+/**
+ * Keeps garbage from taking a process above its memory limit.
+ *
+ * V8 begins a full collection after 64 MB of new buffers, and marks the heap in small steps while the program goes on.
+ * With thousands of connections that takes so long that a flood leaves another 100 MB of dead buffers meanwhile. No budget
+ * counts them, and `malloc` keeps their pages afterwards. An earlier start does not help, because the marking is no
+ * faster. So near its limit, the process stops for the collection, which also holds the flood back.
+ */
+import { PerformanceObserver } from "node:perf_hooks";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { residentBytes } from "./process-facts.ts";
+
+/** Below this part of its limit, the process has room for the garbage that V8 leaves. */
+const roomyPart = 2 / 3;
+/** Garbage may take this part of the memory that is left. */
+const garbagePart = 1 / 4;
+/** It may always take this part of the limit, so that some work is done between two collections. */
+const garbagePartMin = 1 / 32;
+/** A collection takes about 1 ms for each MiB. With a larger heap, the pause could cause an election. */
+const heapBytesMax = 192 * 1024 ** 2;
+
+export interface MemoryFacts {
+  readonly limitBytes: number;
+  readonly residentBytes: number;
+  readonly heapBytes: number;
+  /** By how much the heap and the buffers exceed their lowest size since the last pause. */
+  readonly grownBytes: number;
+}
+
+/** Tells whether the process must pause for a full collection. */
+export function isCollectionDue({ limitBytes, residentBytes, heapBytes, grownBytes }: MemoryFacts): boolean {
+  if (residentBytes < limitBytes * roomyPart || heapBytes > heapBytesMax) return false;
+  return grownBytes > Math.max((limitBytes - residentBytes) * garbagePart, limitBytes * garbagePartMin);
+}
+
+type Collector = (options?: { readonly type: "minor" }) => void;
+
+/** V8 gives the function only to contexts that are created while the flag is set. */
+function newCollector(): Collector {
+  setFlagsFromString("--expose-gc");
+  const collector = runInNewContext("gc") as Collector;
+  setFlagsFromString("--no-expose-gc");
+  return collector;
+}
+
+function allocated(): { readonly heapBytes: number; readonly bytes: number } {
+  const { used_heap_size, external_memory } = getHeapStatistics();
+  return { heapBytes: used_heap_size, bytes: used_heap_size + external_memory };
+}
+
+/** Checks the memory after each collection of V8. Those of the young generation are frequent under any load. */
+export function limitGarbage(limitBytes: number): void {
+  let collect: Collector | undefined;
+  let lowestBytes = allocated().bytes;
+  const check = (): void => {
+    const { heapBytes, bytes } = allocated();
+    lowestBytes = Math.min(lowestBytes, bytes);
+    const grownBytes = bytes - lowestBytes;
+    if (!isCollectionDue({ limitBytes, residentBytes: residentBytes() ?? 0, heapBytes, grownBytes })) return;
+    collect ??= newCollector();
+    collect();
+    // Another thread frees the dead buffers. The next collection waits for it.
+    collect({ type: "minor" });
+    lowestBytes = allocated().bytes;
+  };
+  new PerformanceObserver(check).observe({ type: "gc" });
+}
