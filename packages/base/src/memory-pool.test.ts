@@ -21,6 +21,16 @@ test.each([
   expect(limitsOf(pool)).toEqual([800, 800, 450, 600, 450, 1500]);
 });
 
+test.each([
+  [500, 400],
+  [600, 300],
+  [5000, 100],
+])("next to connections of %i in a pool of 1,000, a cache of 400 may keep %i", (connectionBytes, cacheBytes) => {
+  const pool = new MemoryPool(1000);
+  pool.connections.add(connectionBytes);
+  expect(pool.cacheBytesMax(400)).toBe(cacheBytes);
+});
+
 test("a pool tells once how much the requests held when one was refused", () => {
   const pool = new MemoryPool(1000);
   pool.responses.add(700);

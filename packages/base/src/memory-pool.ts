@@ -20,6 +20,8 @@ const heapFactor = 1.5;
 const connectionFactor = 1 / 2;
 /** Connections may keep this part of the pool while other budgets are full. */
 const keptConnectionsPart = 1 / 10;
+/** A cache keeps this part of its budget next to any number of connections. */
+const keptCachePart = 1 / 4;
 /** The size of a list is known only at its end, and requests cannot wait for memory. So reads leave them some. */
 const responsesPart = 3 / 4;
 /** One response may have any size, and stays until its client has read it. So responses count at most this against requests. */
@@ -106,6 +108,15 @@ export class MemoryPool {
 
   #claimOf({ bytes }: SharedMemoryBudget, factor = 1): number {
     return Math.max(Math.ceil(bytes * factor), this.reserveBytes);
+  }
+
+  /**
+   * Returns how much a cache outside the pool may keep now. The pool counts only half of the connections, so a crowd needs
+   * memory from elsewhere. The cache gives up what they hold beyond half the size of the pool.
+   */
+  cacheBytesMax(ownBytes: number): number {
+    const excess = Math.max(0, this.connections.bytes - this.bytesMax / 2);
+    return Math.floor(Math.max(ownBytes - excess, ownBytes * keptCachePart));
   }
 
   /** Returns how much all requests held when one was last refused. Infinity if none was since the previous call. */

@@ -100,7 +100,7 @@ export class Member {
     this.pool = new MemoryPool(options.memory.pool, options.requestBytesMax);
     const watchMemory = { watches: this.pool.watches, eventBytesMax: options.memory.watchEvents };
     this.watches = new WatchHub(storage.changes, ports.clock, (error) => this.#fatal(error), watchMemory);
-    const parts = new MemberParts(options, ports, storage, link, {
+    const parts = new MemberParts(options, ports, storage, link, this.pool, {
       onRemoved: () => listener.onRemoved(),
       onRetired: () => this.#retire(),
       onLeaving: () => listener.onLeaving(),

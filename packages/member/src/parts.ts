@@ -1,3 +1,4 @@
+import type { MemoryPool } from "@quorate/base";
 import { RawNode } from "@quorate/raft";
 import { RequestIds, type Storage } from "@quorate/datadir";
 import { Applier } from "./applying/applier.ts";
@@ -92,7 +93,14 @@ export class MemberParts implements LoopParts {
   readonly writer: WalWriter;
   readonly loop: Loop;
 
-  constructor(options: MemberOptions, ports: MemberPorts, storage: Storage, link: PeerLink, listener: PartsListener) {
+  constructor(
+    options: MemberOptions,
+    ports: MemberPorts,
+    storage: Storage,
+    link: PeerLink,
+    pool: MemoryPool,
+    listener: PartsListener,
+  ) {
     const config = raftConfig(options, storage.memberId, ports, {
       onEvent: raftEventLogger(storage.memberId, ports),
       snapshot: (to) => this.snapshots.forFollower(to),
@@ -131,7 +139,7 @@ export class MemberParts implements LoopParts {
     this.blocked = new BlockedMachines(ports.clock);
     this.promoter = new VoterPromoter(context, this.changeRequests, this.readiness);
     this.applier = new Applier(context, this);
-    this.snapshots = new Snapshots(context, this.applier, this.requests.proposals);
+    this.snapshots = new Snapshots(context, this.applier, this.requests.proposals, pool);
     const log = new LeaderLog(context, this.applier, this.requests);
     this.driver = new OperationDriver(context, log, this.readiness, this.leadership);
     const { driver, leadership, readiness, rejoinHandler, snapshots } = this;

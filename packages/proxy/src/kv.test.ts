@@ -21,7 +21,7 @@ import {
   newTxnRequest,
   Status,
 } from "@quorate/api";
-import { emptyBytes, utf8Decode, utf8Encode as bytes } from "@quorate/base";
+import { emptyBytes, MemoryPool, utf8Decode, utf8Encode as bytes } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { FakeCall } from "@quorate/client/testing";
 import { type GrpcResponseLimiter, type GrpcServer, Metadata, type ServerCall } from "@quorate/grpc";
@@ -350,6 +350,14 @@ test("the cache of a proxy has the size of its memory budget, and its answers ag
   await isCached("k");
   await world.clock.advance(10_001);
   expect(await isCached("k")).toBe(false);
+});
+
+test("the cache of a proxy gives way to a crowd of connections", async () => {
+  const pool = new MemoryPool(2 ** 30);
+  const { isCached } = kvWorld({ memory: { rangeCache: 64 * 8 }, pool });
+  expect([await isCached("a"), await isCached("a")]).toEqual([false, true]);
+  pool.connections.add(2 ** 31);
+  expect([await isCached("b"), await isCached("b")]).toEqual([false, false]);
 });
 
 test.each([true, false])(

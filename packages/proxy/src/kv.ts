@@ -75,7 +75,8 @@ export class KvProxy {
     this.#permits = new Permits(context);
     this.#leasing = leasing;
     this.#newest = ordersSerializable ? 0 : undefined;
-    this.#cache = new RangeCache(context.metrics, () => context.clock.nowMs(), context.memory.rangeCache);
+    const cacheBytesMax = (): number => context.pool.cacheBytesMax(context.memory.rangeCache);
+    this.#cache = new RangeCache(context.metrics, () => context.clock.nowMs(), cacheBytesMax);
   }
 
   register(routes: ProxyRoutes): void {

@@ -7,7 +7,11 @@ import { RangeCache } from "./range-cache.ts";
 
 /** A cache with the answers for these keys. */
 function cacheOf(keys: readonly string[]): { readonly cache: RangeCache; readonly cached: () => string[] } {
-  const cache = new RangeCache(new ProxyMetrics(), () => 0, 2 ** 26);
+  const cache = new RangeCache(
+    new ProxyMetrics(),
+    () => 0,
+    () => 2 ** 26,
+  );
   const requests = keys.map((key) => ({ ...newRangeRequest(), key: Buffer.from(key) }));
   for (const request of requests) cache.add(RangeCache.idOf(request, ""), request, Buffer.from("answer"), cache.writes);
   return {
@@ -61,7 +65,11 @@ test("answers to requests with very long keys are not cached", () => {
 function open(bytesMax = 2 ** 26) {
   const metrics = new ProxyMetrics();
   const time = { nowMs: 0 };
-  const cache = new RangeCache(metrics, () => time.nowMs, bytesMax);
+  const cache = new RangeCache(
+    metrics,
+    () => time.nowMs,
+    () => bytesMax,
+  );
   const rangeOf = (text: string, more: Partial<RangeRequest> = {}): RangeRequest => {
     const [key = "", end = ""] = text.split("-");
     return { ...newRangeRequest(), key: Buffer.from(key), rangeEnd: Buffer.from(end), ...more };

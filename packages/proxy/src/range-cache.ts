@@ -32,7 +32,7 @@ const requestBytes = (id: string): number => 3 * id.length;
 export class RangeCache {
   readonly #metrics: ProxyMetrics;
   readonly #nowMs: () => number;
-  readonly #bytesMax: number;
+  readonly #bytesMax: () => number;
   /** In the order in which `#evict` looks at them. */
   readonly #entries: Map<string, Entry> = new Map();
   /** The requests for ranges. */
@@ -43,7 +43,7 @@ export class RangeCache {
   #writes = 0;
   #compactRevision = 0;
 
-  constructor(metrics: ProxyMetrics, nowMs: () => number, bytesMax: number) {
+  constructor(metrics: ProxyMetrics, nowMs: () => number, bytesMax: () => number) {
     this.#bytesMax = bytesMax;
     this.#metrics = metrics;
     this.#nowMs = nowMs;
@@ -81,7 +81,7 @@ export class RangeCache {
     const parts = answer instanceof Uint8Array ? [answer] : answer;
     let bytes = 0;
     for (const part of parts) bytes += part.length;
-    if (writes !== this.#writes || bytes > this.#bytesMax / answersMin || id.length > idLengthMax) return;
+    if (writes !== this.#writes || bytes > this.#bytesMax() / answersMin || id.length > idLengthMax) return;
     // A copy, because the message may be a small part of a large chunk of memory.
     const copy = concatBytes(parts);
     const atMs = this.#nowMs();
@@ -96,7 +96,7 @@ export class RangeCache {
       known.answer = copy;
       known.atMs = atMs;
     }
-    while (this.#entries.size > entriesMax || this.#bytes > this.#bytesMax) this.#evict();
+    while (this.#entries.size > entriesMax || this.#bytes > this.#bytesMax()) this.#evict();
     this.#metrics.cacheKeys = this.#entries.size;
   }
 

@@ -10,6 +10,7 @@ import {
   type LogIndex,
   LogLimit,
   type MemberId,
+  type MemoryPool,
   type SnapshotFailure,
 } from "@quorate/base";
 import type { ConfState, Message, Snapshot } from "@quorate/raft";
@@ -81,6 +82,7 @@ export class Snapshots {
   readonly #sinks: Set<DatabaseSink> = new Set();
   readonly #applier: Applier;
   readonly #proposals: Pick<Requests["proposals"], "lastProposed">;
+  readonly #pool: MemoryPool;
   #lastIndex: LogIndex;
   /** The memory of the log after the last snapshot, minus what was trimmed since. */
   #lastLogBytes = 0;
@@ -102,10 +104,16 @@ export class Snapshots {
   #loggedVersion: string;
   readonly #received: ReceivedSnapshots = new ReceivedSnapshots();
 
-  constructor(context: MemberContext, applier: Applier, proposals: Pick<Requests["proposals"], "lastProposed">) {
+  constructor(
+    context: MemberContext,
+    applier: Applier,
+    proposals: Pick<Requests["proposals"], "lastProposed">,
+    pool: MemoryPool,
+  ) {
     this.#context = context;
     this.#applier = applier;
     this.#proposals = proposals;
+    this.#pool = pool;
     this.jointGuard = new JointGuard(context);
     this.catchUps = new CatchUpTracker(context, this.jointGuard);
     this.#sendLog = new LogLimit(context.logger, context.clock);
@@ -182,13 +190,14 @@ export class Snapshots {
     if (!this.hasJointEntries && wantedSnapshot >= node.firstIndex) node.compact(wantedSnapshot);
   }
 
+  /** The entries in memory are a cache for members that lag behind, so they give way to a crowd of clients. */
   get #logBytesMax(): number {
-    return this.#context.options.memory.log;
+    return this.#pool.cacheBytesMax(this.#context.options.memory.log);
   }
 
   /** Whether the log needs more memory than a leader causes. Entries that are not committed cannot be removed. */
   get isLogFull(): boolean {
-    return this.#context.node.logBytes > 2 * this.#logBytesMax;
+    return this.#context.node.logBytes > 2 * this.#context.options.memory.log;
   }
 
   /** Ten thousand large entries would exhaust the memory, also at the next start. */

@@ -15,10 +15,11 @@ export interface MemoryUse {
 /** The pool appears as its budgets. The limit of each one is what it may hold now. */
 export function memoryMetrics(w: MetricsWriter, totalBytes: number, { limits, used, pool }: MemoryUse): void {
   const { pool: _poolBytes, ...fixed } = limits;
+  const log = pool.cacheBytesMax(fixed.log);
   const pooled = (size: "bytes" | "bytesMax"): Sample[] =>
     Object.entries(pool.budgets).map(([account, budget]) => [{ account }, budget[size]]);
   w.own("quorate_memory_limit_bytes", totalBytes);
-  w.own("quorate_memory_account_limit_bytes", [...pooled("bytesMax"), ...samples(fixed)]);
+  w.own("quorate_memory_account_limit_bytes", [...pooled("bytesMax"), ...samples({ ...fixed, log })]);
   w.own("quorate_memory_account_used_bytes", [...pooled("bytes"), ...samples(used)]);
   holderMetrics(w, pool);
 }
