@@ -25,3 +25,14 @@ test("a growing buffer does not copy megabytes again while a message of 40 MB ar
   allocate.mockRestore();
   expect(sizes.filter((size) => size > 2 ** 21)).toEqual([40_000_000]);
 });
+
+test.each([
+  [8 * 2 ** 20, 8 * 2 ** 20],
+  [20_000_000, 32 * 2 ** 20],
+])("a message of %i bytes gets a block of %i, of which only the message counts", (length, blockBytes) => {
+  const buffer = new GrowingBuffer();
+  buffer.append(Buffer.alloc(length), 0, length, length);
+  expect(buffer.heldBytes).toBe(length);
+  const message = buffer.take();
+  expect([message.length, message.buffer.byteLength]).toEqual([length, blockBytes]);
+});

@@ -8,6 +8,17 @@ const trustedBytes = 128 * 1024;
  */
 const copiedBytesMax = 2 * 1024 * 1024;
 
+/**
+ * From this size, glibc maps a block separately, and returns it to the system when it is freed. A smaller one leaves a hole
+ * that stays resident. Small blocks soon divide that hole, so the next large message needs new memory.
+ */
+const mappedBytes = 32 * 1024 * 1024;
+
+const allocate = (bytes: number): Buffer =>
+  bytes > mappedBytes / 4 && bytes < mappedBytes
+    ? Buffer.allocUnsafeSlow(mappedBytes).subarray(0, bytes)
+    : Buffer.allocUnsafeSlow(bytes);
+
 const noBytes: Buffer = Buffer.alloc(0);
 
 /**
@@ -39,7 +50,7 @@ export class GrowingBuffer {
     let size = this.#bytes.length === 0 ? firstBytes : this.#bytes.length;
     while (size < length) size *= size < trustedBytes ? 2 : 16;
     if (size > copiedBytesMax) size = lengthMax;
-    const larger = Buffer.allocUnsafeSlow(Math.max(length, Math.min(size, lengthMax)));
+    const larger = allocate(Math.max(length, Math.min(size, lengthMax)));
     this.#bytes.copy(larger, 0, 0, this.#length);
     this.#bytes = larger;
   }
