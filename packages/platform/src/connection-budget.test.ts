@@ -8,9 +8,10 @@ import { HttpConnections } from "./http-connections.ts";
 import { Port } from "./port.ts";
 
 const kib = 1024;
+const mib = 1024 * kib;
 
 /** Returns a budget with room for 30 plain connections, in the resource that is named. */
-function budgetShortOf(resource: string) {
+function budgetShortOf(resource: string, limitMib = 900) {
   const clock = new VirtualClock();
   const pool = new MemoryPool(resource === "memory" ? 320 * kib : 2 ** 30);
   const lines: string[] = [];
@@ -18,9 +19,9 @@ function budgetShortOf(resource: string) {
     onRefused: (_peer, _count, reason) => lines.push(`refused: ${reason}`),
     onDisconnected: (_peer, reason) => lines.push(reason),
   };
-  const used = { bytes: 900 };
-  const limits = { descriptorsMax: resource === "memory" ? 10_000 : 180, memoryLimitBytes: 900 };
-  const budget = new ConnectionBudget({ clock, pool, log, ...limits, usedBytes: () => used.bytes });
+  const used = { mib: limitMib };
+  const limits = { descriptorsMax: resource === "memory" ? 10_000 : 180, memoryLimitBytes: limitMib * mib };
+  const budget = new ConnectionBudget({ clock, pool, log, ...limits, usedBytes: () => used.mib * mib });
   const open = (count: number, hasCall = false, port = budget): Socket[] =>
     Array.from({ length: count }, () => {
       const socket = new Socket();
@@ -102,39 +103,49 @@ test.each(resources)("when %s is short, a client that retries a refused stream g
 
 test("while the process has memory to spare, nobody is refused for a full budget, and calls keep their room afterwards", () => {
   const { used, open, watch } = budgetShortOf("memory");
-  used.bytes = 599;
+  used.mib = 599;
   const arriving = open(100);
   for (const socket of arriving) countedConnection(socket).hold(12 * kib);
   expect([closedOf(arriving), arriving.every((socket) => countedConnection(socket).admitsStream())]).toEqual([
     [],
     true,
   ]);
-  used.bytes = 600;
+  used.mib = 600;
   expect([watch(1), closedOf(open(3, true))]).toEqual([0, [2]]);
 });
 
 test.each([
-  [720, 0, []],
-  [721, 0, [28, 29, 30, 31]],
-  [721, 3, [0, 1, 2, 31]],
-])(
-  "with %i of 900 bytes used, after %i older streams have ended, those beyond the budget give way",
-  async (bytes, ended, closed) => {
-    const { clock, used, open, watch } = budgetShortOf("memory");
-    used.bytes = 0;
-    const watchers = open(32, true);
-    for (const socket of watchers) countedConnection(socket).admitsStream();
-    for (const socket of watchers.slice(0, ended)) socket.destroy().emit("close");
-    await clock.advance(60_000);
-    used.bytes = bytes;
-    await clock.advance(1000);
-    expect([closedOf(watchers), watch(1)]).toEqual([closed, 0]);
-  },
-);
+  [143, 40],
+  [144, 28],
+])("under a limit of 256 MiB, a process that uses %i MiB admits %i of 40 streams", (usedMib, streams) => {
+  const { used, watch } = budgetShortOf("memory", 256);
+  used.mib = usedMib;
+  expect(watch(40)).toBe(streams);
+});
+
+test("streams beyond the budget stay when the process nears its limit", async () => {
+  const { clock, used, open, watch } = budgetShortOf("memory");
+  used.mib = 0;
+  const watchers = open(32, true);
+  for (const socket of watchers) countedConnection(socket).admitsStream();
+  used.mib = 899;
+  await clock.advance(60_000);
+  expect([closedOf(watchers), watch(1)]).toEqual([[], 0]);
+});
+
+test("a full budget next to a crowd of streams closes no idle connection within the room for calls", async () => {
+  const { clock, pool, used, open, watch } = budgetShortOf("memory");
+  watch(40);
+  used.mib = 0;
+  const idle = open(3);
+  await clock.advance(60_000);
+  pool.requests.add(1);
+  expect([pool.requests.tryAdd(100 * kib), closedOf(idle)]).toEqual([false, [0]]);
+});
 
 test("memory to spare does not raise the limit of file descriptors", () => {
   const { used, watch } = budgetShortOf("file descriptors");
-  used.bytes = 0;
+  used.mib = 0;
   expect(watch(40)).toBe(29);
 });
 

@@ -25,14 +25,10 @@ const sparePart = 1 / 16;
 /** The memory that streams leave to calls, as a part of the pool. */
 const callsPart = 1 / 10;
 /**
- * Below this part of its limit, the process has memory to spare. The log, the page cache, the reserves of the pool
- * and garbage need the rest, because they grow under load even with few connections.
+ * Returns the memory that must be free for the process to have some to spare. The log, the page cache, the reserves of
+ * the pool and garbage grow under load even with few connections. A large list and garbage need as much under a small limit.
  */
-const residentPart = 2 / 3;
-/** Above this part, the streams that were admitted beyond the budget give their memory back, so many at each check. */
-const shortResidentPart = 0.8;
-const returnedPerCheck = 500;
-const checkMs = 100;
+const headroomBytes = (limitBytes: number): number => Math.max(limitBytes / 3, 112 * 1024 ** 2);
 /** Enough for the probes and scrapers of one process. */
 const reserveConnectionsMax = 16;
 
@@ -88,25 +84,20 @@ export interface ConnectionBudgetOptions {
  * leave some room to calls. Calls get that room even if the budget has shrunk since the streams were admitted.
  *
  * The budget assumes the highest cost of a connection, and the real one is often half of that. So a client is refused for
- * lack of memory only if the process itself is short too. The pool has not planned for the streams beyond the budget, so
- * these are closed again if the process nears its limit.
+ * lack of memory only if the process itself is short too.
  */
 export class ConnectionBudget {
   #max: number;
   readonly #purpose: string;
   readonly #memory: MemoryBudget;
   readonly #callsBytes: number;
-  /** Returns the part of its memory limit that the process uses. Infinity if that is unknown. */
-  readonly #usedPart: () => number;
+  readonly #hasSpareMemory: () => boolean;
   readonly #clock: Clock;
   readonly #log: ConnectionBudgetOptions["log"];
   /** Since when connections are idle, the oldest first. Those that have got a call leave when their turn comes. */
   readonly #idleSinceMs: Map<OpenConnection, number> = new Map();
   /** Those whose stream was refused. Their clients try again, so they never look idle. They are closed first. */
   readonly #refused: Set<OpenConnection> = new Set();
-  /** Those whose stream was admitted beyond the budget, the oldest first. */
-  readonly #beyondBudget: Set<OpenConnection> = new Set();
-  #isCheckDue = false;
   #open = 0;
   /** The connections with a stream, and their memory. */
   #streams = 0;
@@ -128,10 +119,12 @@ export class ConnectionBudget {
     this.#purpose = reserved?.purpose ?? "the WAL, the database and other members";
     this.#memory = pool?.connections ?? new MemoryBudget(Number.POSITIVE_INFINITY);
     this.#callsBytes = Math.floor((pool?.bytesMax ?? 0) * callsPart);
-    this.#usedPart = () => (usedBytes() ?? Number.POSITIVE_INFINITY) / memoryLimitBytes;
+    this.#hasSpareMemory = () =>
+      (usedBytes() ?? Number.POSITIVE_INFINITY) < memoryLimitBytes - headroomBytes(memoryLimitBytes);
     this.#clock = clock;
     this.#log = log;
-    if (pool !== undefined) pool.closeIdleConnection = () => this.#closeOldest("memory", "stalled");
+    if (pool !== undefined)
+      pool.closeIdleConnection = () => !this.#callsFitTheirRoom() && this.#closeOldest("memory", "stalled");
   }
 
   /** Counts a connection until it closes. Destroys it if there is no room. @returns whether it may be used. */
@@ -227,15 +220,18 @@ export class ConnectionBudget {
   #setStream(connection: OpenConnection, hasStream: boolean): void {
     const change = Number(hasStream) - Number(connection.hasStream);
     connection.hasStream = hasStream;
-    if (change < 0) this.#beyondBudget.delete(connection);
     this.#streams += change;
     this.#streamBytes += change * (connection.socketBytes + connection.heldBytes);
   }
 
   #shortage(connections: number, bytes: number): Shortage | undefined {
     if (this.#open + connections > this.#max) return "file descriptors";
-    const total = this.#memory.bytes + bytes;
-    return total - this.#streamBytes <= this.#callsBytes || total <= this.#memory.bytesMax ? undefined : "memory";
+    return this.#callsFitTheirRoom(bytes) || this.#memory.bytes + bytes <= this.#memory.bytesMax ? undefined : "memory";
+  }
+
+  /** Whether the connections without a stream hold no more than the room that streams leave to them. */
+  #callsFitTheirRoom(moreBytes = 0): boolean {
+    return this.#memory.bytes + moreBytes - this.#streamBytes <= this.#callsBytes;
   }
 
   /** Closes connections without a call while there is a shortage. @returns the shortage that remains. */
@@ -255,34 +251,8 @@ export class ConnectionBudget {
 
   #streamShortage({ socketBytes, heldBytes }: OpenConnection): Shortage | undefined {
     if (this.#streams >= Math.ceil(this.#max * (1 - sparePart))) return "file descriptors";
-    return this.#streamsFit(socketBytes + heldBytes) || this.#hasSpareMemory() ? undefined : "memory";
-  }
-
-  #streamsFit(moreBytes = 0): boolean {
-    return this.#streamBytes + moreBytes + this.#callsBytes <= this.#memory.bytesMax;
-  }
-
-  #hasSpareMemory(): boolean {
-    return this.#usedPart() < residentPart;
-  }
-
-  #checkLater(): void {
-    if (this.#isCheckDue || this.#beyondBudget.size === 0) return;
-    this.#isCheckDue = true;
-    this.#clock.startTimer(checkMs, () => {
-      this.#isCheckDue = false;
-      const usedPart = this.#usedPart();
-      if (usedPart > shortResidentPart && Number.isFinite(usedPart)) this.#closeBeyondBudget();
-      this.#checkLater();
-    });
-  }
-
-  /** The newest go first. They are not admitted again before the process has memory to spare. */
-  #closeBeyondBudget(): void {
-    for (const connection of [...this.#beyondBudget].slice(-returnedPerCheck).reverse()) {
-      if (this.#streamsFit()) return this.#beyondBudget.clear();
-      this.#close(connection, "its stream exceeds the budget for connections, and the server is near its memory limit");
-    }
+    const fits = this.#streamBytes + socketBytes + heldBytes + this.#callsBytes <= this.#memory.bytesMax;
+    return fits || this.#hasSpareMemory() ? undefined : "memory";
   }
 
   #admitsStream(connection: OpenConnection): boolean {
@@ -296,8 +266,6 @@ export class ConnectionBudget {
     this.#refused.delete(connection);
     this.#idleSinceMs.delete(connection);
     this.#setStream(connection, true);
-    if (!this.#streamsFit()) this.#beyondBudget.add(connection);
-    this.#checkLater();
     return true;
   }
 
@@ -317,13 +285,10 @@ export class ConnectionBudget {
 
   #closeWithoutCall(connection: OpenConnection, shortage: Shortage): boolean {
     if (connection.hasCall()) return false;
-    this.#close(connection, `it has no call, and the server is short of ${shortage}`);
-    return true;
-  }
-
-  #close(connection: OpenConnection, reason: string): void {
+    const reason = `it has no call, and the server is short of ${shortage}`;
     this.#log?.onDisconnected(connection.peer(), reason);
     connection.release();
     connection.close(reason);
+    return true;
   }
 }
