@@ -3,10 +3,12 @@ import { existsSync } from "node:fs";
 import { constants } from "node:http2";
 import { join } from "node:path";
 import { encodeRangeRequest, KVMethods, WatchMethods } from "@quorate/api";
-import { afterEach, describe, expect, test } from "vitest";
+import { Certificates } from "@quorate/platform/testing";
+import { afterAll, afterEach, describe, expect, test } from "vitest";
 import { nodeOfVersion } from "../../../scripts/gate/node-version.ts";
 import { freePort, pause, repositoryRoot, Scope, ServerCluster } from "../../support/index.ts";
 import { largeKeys, outcomes, peakMib, PlainClient, times, watchRequest } from "./plain-client.ts";
+import { crowd } from "./watcher-crowd.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -16,19 +18,30 @@ afterEach(async () => {
 
 const script = join(repositoryRoot, "packages/cli/bin/quorate.mjs");
 
-async function startProxy(node: string, endpoint: string) {
+const certificates = new Certificates();
+afterAll(() => certificates.remove());
+certificates.createCa("ca");
+certificates.certificate("own");
+const tlsFlags = [`--cert-file=${certificates.path("own.pem")}`, `--key-file=${certificates.path("own.key")}`];
+
+/** Starts a member with 20 MB of values, and maybe a proxy in front of it. Returns the one that gets the floods. */
+async function start(major: number, kind: string, limitMib: number, scheme: "http" | "https") {
+  const node = nodeOfVersion(major);
   const address = `127.0.0.1:${await freePort()}`;
-  const args = [
-    script,
-    "grpc-proxy",
-    "start",
-    `--listen-addr=${address}`,
-    `--endpoints=${endpoint}`,
-    "--memory-limit=512MiB",
-  ];
+  const url = `${scheme}://${address}`;
+  const own = [`--memory-limit=${limitMib}MiB`, ...(scheme === "https" ? tlsFlags : [])];
+  const flags = kind === "member" ? own : ["--memory-limit=4GiB"];
+  const [member] = (await ServerCluster.create(scope, { program: node, members: 1, flags })).members;
+  member.flags.unshift(script);
+  if (kind === "member") member.flags.push(`--listen-client-urls=${member.clientUrl},${url}`);
+  member.start();
+  await member.ready();
+  await new PlainClient(scope, member.clientUrl).fill(20);
+  if (kind === "member") return { url, flooded: member.process };
+  const args = [script, "grpc-proxy", "start", `--listen-addr=${address}`, `--endpoints=${member.clientUrl}`, ...own];
   const flooded = scope.spawn({ name: "proxy", command: node, args });
   await flooded.waitForOutput(/started gRPC proxy/);
-  return { url: `http://${address}`, flooded };
+  return { url, flooded };
 }
 
 async function leakWatches(client: PlainClient, name: number): Promise<void> {
@@ -70,42 +83,57 @@ async function cancelReads(client: PlainClient): Promise<void> {
   }
 }
 
+/** Sends all floods. Returns the client that has made small calls meanwhile, and their different outcomes. */
+async function flood(url: string) {
+  const connect = () => new PlainClient(scope, url);
+  const quiet = connect();
+  const calls = [];
+  const key = Buffer.from("quiet");
+  const timer = setInterval(() => calls.push(quiet.put("quiet", key, 20_000), quiet.range({ key }, 20_000)), 100);
+  scope.defer(() => clearInterval(timer));
+  await Promise.all(times(10, (i) => leakWatches(connect(), i)));
+  await Promise.all(times(4, (i) => leakStreams(connect(), i)));
+  await Promise.all([stallAndBurst(connect), cancelReads(connect())]);
+  clearInterval(timer);
+  return { quiet, results: await outcomes(calls) };
+}
+
 describe.skipIf(!existsSync("/proc/self/status")).each([20, 24])("on Node %i", { timeout: 400_000 }, (major) => {
   test.each(["member", "proxy"])(
     "a %s with 512 MiB stays below that under floods, and serves a quiet client",
     async (kind) => {
-      const node = nodeOfVersion(major);
-      const flags = [`--memory-limit=${kind === "member" ? "512MiB" : "4GiB"}`];
-      const cluster = await ServerCluster.create(scope, { program: node, members: 1, flags });
-      const [member] = cluster.members;
-      member.flags.unshift(script);
-      member.start();
-      await member.ready();
-      const { url, flooded } =
-        kind === "member"
-          ? { url: member.clientUrl, flooded: member.process }
-          : await startProxy(node, member.clientUrl);
-      const connect = () => new PlainClient(scope, url);
-      await new PlainClient(scope, member.clientUrl).fill(20);
-
-      const quiet = connect();
-      const calls = [];
-      const key = Buffer.from("quiet");
-      const timer = setInterval(() => calls.push(quiet.put("quiet", key, 20_000), quiet.range({ key }, 20_000)), 100);
-      scope.defer(() => clearInterval(timer));
-      await Promise.all(times(10, (i) => leakWatches(connect(), i)));
-      await Promise.all(times(4, (i) => leakStreams(connect(), i)));
-      await Promise.all([stallAndBurst(connect), cancelReads(connect())]);
-      clearInterval(timer);
+      const { url, flooded } = await start(major, kind, 512, "http");
+      const { quiet, results } = await flood(url);
       const { counts } = quiet.watch(["quiet"]);
       await expect.poll(() => counts.created).toBe(1);
 
       console.log(`the ${kind} on Node ${major} has reached ${Math.round(peakMib(flooded))} MiB`);
-      expect(await outcomes(calls)).toEqual(["ok"]);
+      expect(results).toEqual(["ok"]);
       expect(peakMib(flooded)).toBeLessThan(512);
       for (const account of ["watches", "open_calls", "responses"])
         expect(flooded.output).toMatch(new RegExp(`"account":"${account}","remote":"127.0.0.1:\\d+"`));
       expect(flooded.output).toContain("dropped responses that clients did not read");
+    },
+  );
+
+  test.each([
+    ["member", "JSON"],
+    ["proxy", "gRPC"],
+  ])(
+    "a %s with 256 MiB and all the %s watchers that it takes over TLS keeps them under floods, and its limit",
+    async (kind, protocol) => {
+      const { url, flooded } = await start(major, kind, 256, "https");
+      const watchers = await crowd(scope, url, protocol, 5000);
+      const { results } = await flood(url);
+
+      console.log(
+        `the ${kind} on Node ${major} with ${watchers.length} watchers has reached ${Math.round(peakMib(flooded))} MiB`,
+      );
+      expect(results).toEqual(["ok"]);
+      expect(peakMib(flooded)).toBeLessThan(256);
+      expect(flooded.output).toContain("it asks for a stream, and the rest of the memory is for short calls");
+      expect(watchers.length).toBeGreaterThan(1200);
+      expect(watchers.filter(({ destroyed }) => destroyed)).toHaveLength(0);
     },
   );
 });

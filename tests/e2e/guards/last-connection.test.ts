@@ -1,11 +1,11 @@
 /** Watchers get the memory that a process has, but leave connections for writers and probes. */
 import { existsSync } from "node:fs";
 import { get } from "node:http";
-import { connect } from "node:net";
-import { encodeLockRequest, LockMethods, WatchMethods } from "@quorate/api";
+import { encodeLockRequest, LockMethods } from "@quorate/api";
 import { afterEach, describe, expect, test } from "vitest";
 import { freePort, Scope, ServerCluster, startFront } from "../../support/index.ts";
-import { outcomes, peakMib, PlainClient, times, watchRequest } from "./plain-client.ts";
+import { outcomes, peakMib, PlainClient, times } from "./plain-client.ts";
+import { crowd } from "./watcher-crowd.ts";
 
 let scope = new Scope();
 afterEach(async () => {
@@ -35,32 +35,6 @@ const statusOf = (url: string): Promise<unknown> =>
     get(url, { agent: false }, (answer) => resolve(answer.resume().statusCode)).on("error", resolve),
   );
 
-/** Each opens a connection with a watch, and tells whether the watch was created. A refused client stays connected. */
-const watchers = {
-  gRPC: (url: string): Promise<boolean> =>
-    new Promise((resolve) => {
-      const stream = new PlainClient(scope, url).open(WatchMethods.watch);
-      stream.on("data", () => resolve(true)).on("close", () => resolve(false));
-      stream.write(watchRequest("key"));
-    }),
-  JSON: (url: string): Promise<boolean> =>
-    new Promise((resolve) => {
-      const body = JSON.stringify({ create_request: { key: btoa("key") } });
-      const socket = connect(Number(new URL(url).port), "127.0.0.1").on("error", () => undefined);
-      scope.defer(() => void socket.destroy());
-      socket.on("data", (chunk) => resolve(chunk.includes("HTTP/1.1 200"))).on("close", () => resolve(false));
-      socket.write(`POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
-    }),
-};
-
-/** Opens watches until `most` are created, or 500 are refused. @returns how many were created. */
-async function crowd(open: () => Promise<boolean>, most: number): Promise<number> {
-  const counts = { created: 0, refused: 0 };
-  while (counts.created < most && counts.refused < 500)
-    for (const isCreated of await Promise.all(times(50, open))) counts[isCreated ? "created" : "refused"] += 1;
-  return counts.created;
-}
-
 describe.skipIf(!existsSync("/proc/self/status"))("a crowd of watchers", { timeout: 180_000 }, () => {
   test.each([
     ["member", "gRPC"],
@@ -70,7 +44,7 @@ describe.skipIf(!existsSync("/proc/self/status"))("a crowd of watchers", { timeo
     const { url, server, probe } = await start(via);
     const holder = new PlainClient(scope, url);
     const { counts } = holder.watch(["key"]);
-    expect(await crowd(() => watchers[protocol](url), 15_000)).toBeLessThan(15_000);
+    expect((await crowd(scope, url, protocol, 15_000)).length).toBeLessThan(15_000);
     expect(await statusOf(probe)).toBe(200);
     expect(await outcomes(times(20, () => new PlainClient(scope, url).put("other")))).toEqual(["ok"]);
     expect(await holder.call(LockMethods.lock, encodeLockRequest({ name: Buffer.from("lock") }))).toBe("ok");
@@ -82,7 +56,7 @@ describe.skipIf(!existsSync("/proc/self/status"))("a crowd of watchers", { timeo
 
   test("a member with 512 MiB takes 8,500 JSON watchers, which is more than its budget for connections", async () => {
     const { url, server } = await start("member", 512);
-    expect(await crowd(() => watchers.JSON(url), 8500)).toBe(8500);
+    expect((await crowd(scope, url, "JSON", 8500)).length).toBe(8500);
     expect(await new PlainClient(scope, url).put("key")).toBe("ok");
     expect(peakMib(server)).toBeLessThan(512);
   });

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
+import { createSecureContext } from "node:tls";
 import {
   decodeWatchResponse,
   encodePutRequest,
@@ -14,6 +15,9 @@ import {
 import type { Program, Scope } from "../../support/index.ts";
 
 export const largeKeys = { key: Buffer.from("large/"), rangeEnd: Buffer.from("large0") };
+
+/** One context for all connections, because each new one would load the CAs of the system. */
+export const anyCertificate = { rejectUnauthorized: false, secureContext: createSecureContext() };
 
 function framed(message: Uint8Array): Buffer {
   const prefix = Buffer.alloc(5);
@@ -45,7 +49,7 @@ export class PlainClient {
   readonly session: ClientHttp2Session;
 
   constructor(scope: Scope, url: string) {
-    this.session = connect(url, { maxSessionMemory: 2000 }).on("error", () => undefined);
+    this.session = connect(url, { maxSessionMemory: 2000, ...anyCertificate }).on("error", () => undefined);
     scope.defer(() => this.session.destroy());
   }
 
