@@ -2,11 +2,20 @@
  * Keeps garbage from taking a process above its memory limit.
  *
  * V8 begins a full collection after 64 MB of new buffers, and marks the heap in small steps while the program goes on.
- * With thousands of connections that takes so long that a flood leaves another 100 MB of dead buffers meanwhile. No budget
- * counts them, and `malloc` keeps their pages afterwards. An earlier start does not help, because the marking is no
- * faster. So near its limit, the process stops for the collection, which also holds the flood back.
+ * With thousands of connections or watches that takes so long that a flood leaves another 100 MB of dead buffers
+ * meanwhile. No budget counts them, and `malloc` keeps their pages afterwards. An earlier start does not help, because the
+ * marking is no faster. So near its limit, the process stops for the collection, which also holds the flood back.
+ *
+ * The price is high: after a forced collection, V8 keeps starting its own ones more often, and large puts need half as
+ * much CPU again. So a process with a small heap never pauses.
  */
-import { PerformanceObserver } from "node:perf_hooks";
+import {
+  constants,
+  type NodeGCPerformanceDetail,
+  type PerformanceEntry,
+  PerformanceObserver,
+  type PerformanceObserverEntryList,
+} from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { residentBytes } from "./process-facts.ts";
@@ -17,12 +26,15 @@ const roomyPart = 2 / 3;
 const garbagePart = 1 / 4;
 /** It may always take this part of the limit, so that some work is done between two collections. */
 const garbagePartMin = 1 / 32;
-/** A collection takes about 1 ms for each MiB. With a larger heap, the pause could cause an election. */
+/** V8 marks a smaller heap in time. A member with few clients has about 25 MiB, because its keys are outside the heap. */
+const heapBytesMin = 40 * 1024 ** 2;
+/** With a larger heap, the pause could cause an election. */
 const heapBytesMax = 192 * 1024 ** 2;
 
 export interface MemoryFacts {
   readonly limitBytes: number;
   readonly residentBytes: number;
+  /** The heap after the last full collection. */
   readonly heapBytes: number;
   /** By how much the heap and the buffers exceed their lowest size since the last pause. */
   readonly grownBytes: number;
@@ -30,7 +42,7 @@ export interface MemoryFacts {
 
 /** Tells whether the process must pause for a full collection. */
 export function isCollectionDue({ limitBytes, residentBytes, heapBytes, grownBytes }: MemoryFacts): boolean {
-  if (residentBytes < limitBytes * roomyPart || heapBytes > heapBytesMax) return false;
+  if (residentBytes < limitBytes * roomyPart || heapBytes < heapBytesMin || heapBytes > heapBytesMax) return false;
   return grownBytes > Math.max((limitBytes - residentBytes) * garbagePart, limitBytes * garbagePartMin);
 }
 
@@ -44,6 +56,11 @@ function newCollector(): Collector {
   return collector;
 }
 
+type CollectionEntry = PerformanceEntry & { readonly detail: NodeGCPerformanceDetail };
+
+const isFullCollection = (entry: PerformanceEntry): boolean =>
+  (entry as CollectionEntry).detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
+
 function allocated(): { readonly heapBytes: number; readonly bytes: number } {
   const { used_heap_size, external_memory } = getHeapStatistics();
   return { heapBytes: used_heap_size, bytes: used_heap_size + external_memory };
@@ -53,8 +70,10 @@ function allocated(): { readonly heapBytes: number; readonly bytes: number } {
 export function limitGarbage(limitBytes: number): void {
   let collect: Collector | undefined;
   let lowestBytes = allocated().bytes;
-  const check = (): void => {
-    const { heapBytes, bytes } = allocated();
+  let heapBytes = allocated().heapBytes;
+  const check = (list: PerformanceObserverEntryList): void => {
+    const { heapBytes: usedBytes, bytes } = allocated();
+    if (list.getEntries().some(isFullCollection)) heapBytes = usedBytes;
     lowestBytes = Math.min(lowestBytes, bytes);
     const grownBytes = bytes - lowestBytes;
     if (!isCollectionDue({ limitBytes, residentBytes: residentBytes() ?? 0, heapBytes, grownBytes })) return;
