@@ -66,7 +66,7 @@ async function untilJoint(at: "leader" | "follower" | "other") {
   const parts = await started(3);
   const { cluster, leader, other } = parts;
   // The leader waits for this answer before it leaves the joint configuration.
-  other.onLeaving = () => new Promise(() => undefined);
+  cluster.node(cluster.nameOf(other)).listener.onLeaving = () => new Promise(() => undefined);
   await cluster.settle(cluster.put(leader, "k", "v"));
   await cluster.settle(leader.operations.apply(request([add("m4"), edit("remove", other.options.name)])));
   await boot(cluster, "m4");
@@ -197,7 +197,7 @@ describe("operations", () => {
     await expect(cluster.settle(follower.operations.cancel(""))).rejects.toMatchObject({
       reason: "TOO_LATE_TO_CANCEL",
     });
-    other.onLeaving = undefined;
+    cluster.node(cluster.nameOf(other)).listener.onLeaving = async () => undefined;
     cluster.kill(leader.options.name);
     expect((await ended(cluster)).state).toBe("succeeded");
     expect(votersAt(follower)).toEqual([leader.options.name, follower.options.name, "m4"].sort());
@@ -206,6 +206,7 @@ describe("operations", () => {
   test("all members restart in a joint configuration, and finish it", async () => {
     const { cluster, other } = await untilJoint("other");
     const before = other.raftStatus().config;
+    cluster.node(cluster.nameOf(other)).listener.onLeaving = async () => undefined;
     for (const name of cluster.nodes.keys()) cluster.kill(name);
     const restarted = await cluster.boot(other.options.name);
     expect(restarted.raftStatus().config).toEqual(before);
@@ -219,7 +220,8 @@ describe("operations", () => {
     await cluster.clock.advance(500);
     const leader = cluster.leader() as Member;
     const [leaving, lagging] = cluster.up().filter((member) => member !== leader) as [Member, Member];
-    leaving.onLeaving = () => new Promise((resolve) => cluster.clock.startTimer(4000, resolve));
+    cluster.node(cluster.nameOf(leaving)).listener.onLeaving = () =>
+      new Promise((resolve) => cluster.clock.startTimer(4000, resolve));
     await cluster.settle(leader.operations.apply(request([add("m6"), edit("remove", leaving.options.name)])));
     cluster.kill(lagging.options.name);
     await boot(cluster, "m6");

@@ -7,7 +7,7 @@ async function started(count = 3) {
   await cluster.clock.advance(6000);
   const drained = [];
   for (const member of cluster.up()) {
-    member.onLeaving = async () => {
+    cluster.node(cluster.nameOf(member)).listener.onLeaving = async () => {
       await cluster.clock.sleep(50);
       drained.push([cluster.nameOf(member), !member.isLeader && !member.stateMachine.membership.isRemoved(member.id)]);
     };

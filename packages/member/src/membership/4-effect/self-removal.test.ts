@@ -73,7 +73,7 @@ describe("removal of the leader of two members", () => {
     const found = await startWithUnnoticedRemoval();
     const { cluster, leader, leaderName } = found;
     let retired = false;
-    leader.onRetired = () => {
+    cluster.node(cluster.nameOf(leader)).listener.onRetired = () => {
       retired = true;
     };
     await cluster.clock.advance(20_000);
@@ -138,7 +138,7 @@ test("a member that has applied a removal still knows it after a power cut", asy
 test("a member ignores a report of its removal that another voter contradicts", async () => {
   const { cluster, leader, leaderName, other, otherName } = await startTwo();
   let retired = false;
-  other.onRetired = () => {
+  cluster.node(cluster.nameOf(other)).listener.onRetired = () => {
     retired = true;
   };
   // A learner also sends such reports if it is the only member that knows about the removal.
