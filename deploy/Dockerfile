@@ -1,6 +1,6 @@
 # In a clone of the repository: docker build -f deploy/Dockerfile -t quorate:0.11.0 .
 # Another base image needs node, npm, sh, env and install.
-ARG BASE=node:24-slim
+ARG BASE=node:26-slim
 
 # The result is only JavaScript, so this stage needs no emulation.
 FROM --platform=$BUILDPLATFORM $BASE AS build

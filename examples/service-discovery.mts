@@ -12,7 +12,7 @@ const etcd = connect(); // ETCDCTL_ENDPOINTS, or 127.0.0.1:2379
 
 // This waits until the cluster is up. The registration returns by itself, for example after a long outage.
 await etcd.services.register("services/hello", { address }, { ttlSeconds: 5, timeoutMs: Infinity });
-for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void etcd.close());
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void etcd.close().catch(console.error));
 
 for await (const instances of etcd.services.follow("services/hello")) {
   console.log(`${instances.length} instances: ${instances.map((instance) => instance.address).join(" ")}`);

@@ -1,4 +1,4 @@
-// npm run example -- NAME: runs a program of examples/. Node 22.18 and later can also run these files directly.
+// npm run example -- NAME: runs a program of examples/. Node can also run these files directly.
 import { readdirSync } from "node:fs";
 import { join, parse } from "node:path";
 import { becomeProgram } from "./lib/program.mjs";

@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, afterEach, expect, vi } from "vitest";
 import { noteOwnWarnings, throwOnWarnings } from "./support/node-warnings.ts";
 import { testSeed } from "./support/scale.ts";

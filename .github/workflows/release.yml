@@ -22,7 +22,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - name: Check the tag, and take its notes from the changelog
         run: |
           version=$(node -p 'require("./package.json").version')

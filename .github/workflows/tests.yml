@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 240
     # The tests need the packages of Debian 12, and create network namespaces and containers.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
       # The tests keep Podman's storage there, and an overlay cannot write to the overlay of this container.
       volumes:
@@ -29,7 +29,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       - if: github.event_name != 'schedule'
         run: .ci/run
@@ -49,7 +49,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # With CI=true, a test that needs Linux would fail instead of skipping itself.
       - run: CI=false npm test
         shell: bash

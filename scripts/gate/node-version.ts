@@ -2,7 +2,7 @@
 import { execFileSync, execSync } from "node:child_process";
 
 /** The major version in `deploy/Dockerfile`. */
-export const shippedNode: number = 24;
+export const shippedNode: number = 26;
 
 /**
  * Returns npm's package with the Node of one system. The package `node` would need an install script, which npm 12 does

@@ -87,7 +87,7 @@ const common = {
   format: "esm",
   platform: "node",
   conditions: ["quorate-source", "module"],
-  target: "node20",
+  target: "node26",
   minifySyntax: true,
   legalComments: "none",
   sourcemap: "linked",

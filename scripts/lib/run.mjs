@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 
 // Each script imports this file.
 const [major, minor] = process.versions.node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(`Quorate needs Node 20.19 or later, but this is Node ${process.versions.node}.`);
+if (major < 26 || (major === 26 && minor < 4)) {
+  console.error(`Quorate needs Node 26.4 or later, but this is Node ${process.versions.node}.`);
   process.exit(1);
 }
 
@@ -17,10 +17,10 @@ export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
 /** The scripts of the installed tools, for `process.execPath`. On Windows, only a shell can start npm's wrappers. */
 export const tools = {
   biome: join(root, "node_modules/@biomejs/biome/bin/biome"),
-  depcruise: join(root, "node_modules/dependency-cruiser/bin/dependency-cruise.mjs"),
+  depcruise: join(root, "node_modules/dependency-cruiser/bin/dependency-cruiser.mjs"),
   knip: join(root, "node_modules/knip/bin/knip.js"),
   oxlint: join(root, "node_modules/oxlint/bin/oxlint"),
-  tsc: join(root, "node_modules/typescript/bin/tsc"),
+  tsc: join(root, "node_modules/@typescript/native/bin/tsc"),
   vitest: join(root, "node_modules/vitest/vitest.mjs"),
 };
 

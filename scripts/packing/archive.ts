@@ -20,7 +20,7 @@ function readArguments(): { root: string; folder: string; nodeFolder: string | u
   }
 }
 
-/** @param range of `engines` in package.json, such as `>=20.19`. */
+/** @param range of `engines` in package.json, such as `>=26.4`. */
 function chooseNode(folder: string | undefined, range: string): NodeBuild {
   try {
     const node = folder === undefined ? runningNode() : unpackedNode(folder);
@@ -38,6 +38,4 @@ const { root, folder, nodeFolder } = readArguments();
 if (process.platform === "win32") fail("The launchers of the archive need a POSIX shell. On Windows, use npm pack.");
 const node = chooseNode(nodeFolder, manifestOf(root).engines.node);
 console.log(writeArchive(root, node, folder));
-console.error(
-  `It contains Node v${node.version}.${Number.parseInt(node.version, 10) < 24 ? " Node 24 needs less CPU after a start." : ""}`,
-);
+console.error(`It contains Node v${node.version}.`);

@@ -209,7 +209,7 @@ test.each(seeds(1, 6))(
     // All later starts forget the flag.
     await story.startAgent({ keepMs });
     await waitFor("the settings", () => readdirSync(story.operator.target).includes("agent.json"), patient);
-    for (const left = [...faults]; left.length > 0; ) {
+    for (const left = [...faults]; left.length > 0;) {
       await left.splice(story.random.below(left.length), 1)[0](story);
       await story.write();
       await story.judge();

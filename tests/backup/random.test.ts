@@ -240,7 +240,7 @@ test.skipIf(versions.some((program) => restorerOf(program) === undefined)).each(
     // After a gap, an agent recognises the cluster by a key that has stayed.
     await retried(() => put(story.client, "stays"));
     await story.shipped();
-    for (const left = [...faults]; left.length > 0; ) {
+    for (const left = [...faults]; left.length > 0;) {
       await story.write();
       await left.splice(story.random.below(left.length), 1)[0](story);
     }

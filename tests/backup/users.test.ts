@@ -109,7 +109,7 @@ test("the last writes before the loss of a cluster with users can be restored", 
   const client = new Client({ endpoints: cluster.endpoints, user: { name: "root", password: "r" } });
   scope.defer(() => client.close());
   // The agent rests for at least 100 ms after each check.
-  for (const endMs = performance.now() + 1500; performance.now() < endMs; ) await put(client, "k");
+  for (const endMs = performance.now() + 1500; performance.now() < endMs;) await put(client, "k");
   const last = await put(client, "k", "last");
   await put(client, "other");
   await cluster.members[0].kill();

@@ -77,7 +77,7 @@ async function measureCpu(setup: Setup, rounds: number, puts: number, sink: Sink
   };
   await microsPerPut();
   const ratios: number[] = [];
-  for (let before = await microsPerPut(); ratios.length < rounds; ) {
+  for (let before = await microsPerPut(); ratios.length < rounds;) {
     const agent = await startAgent(setup, setup.scope.dir());
     const recorded = await microsPerPut();
     await agent.stop();

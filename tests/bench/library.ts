@@ -104,7 +104,9 @@ async function* clientCosts(scope: Scope, { rounds, requests }: LibraryOptions):
   });
   const ours = await ourClient(endpoints);
   const other = etcd3Client(endpoints);
-  scope.defer(async () => void (await Promise.all([ours.close(), other.close()])));
+  scope.defer(async () => {
+    await Promise.all([ours.close(), other.close()]);
+  });
   const repeat = (send: (key: string) => Promise<unknown>): Promise<number> => {
     let sent = 0;
     const task = async (): Promise<void> => {
@@ -117,7 +119,9 @@ async function* clientCosts(scope: Scope, { rounds, requests }: LibraryOptions):
     get: (client) => repeat((key) => client.get(key)),
     "watch event": async (client) => {
       let events = 0;
-      const end = await client.watch(() => void events++);
+      const end = await client.watch(() => {
+        events++;
+      });
       const micros = await cpuMicrosOf(async () => {
         await runLoad({ workload: "put", endpoints, clients: tasks, requests });
         await waitFor("all events", () => events === requests);

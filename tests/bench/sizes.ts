@@ -59,7 +59,7 @@ async function rangeAll(member: ServerMember, keys: number): Promise<void> {
   await withClient(member.clientUrl, async (client) => {
     let read = 0;
     let from: Uint8Array = new Uint8Array(1);
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const answer = await client.range({ key: from, rangeEnd: new Uint8Array(1), limit: rangeLimit });
       const last = answer.kvs.at(-1);
       if (last === undefined) break;

@@ -27,7 +27,9 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
   const started = shared((scope) =>
     startCluster({ program, members: 1, flags: ["--quota-backend-bytes=2000000"] }, scope),
   );
-  beforeEach(async () => void (await started().etcd.client.deleteRange({ key: everything, rangeEnd: everything })));
+  beforeEach(async () => {
+    await started().etcd.client.deleteRange({ key: everything, rangeEnd: everything });
+  });
 
   test("keys are browsed, saved with a comparison, deleted after a count, and brought back", long, async () => {
     const { cluster, etcd } = started();

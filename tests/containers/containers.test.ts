@@ -144,7 +144,7 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await Promise.all([buildImage(host, image), startKubernetes(host)]);
   }, timeout);
 
-  test("Compose bootstraps three members on Node 24, and keeps their data", inTurn, async () => {
+  test("Compose bootstraps three members, and keeps their data", inTurn, async () => {
     const socket = "unix:///run/podman.sock";
     host.spawn("podman", "podman", "system", "service", "--time=0", socket);
     const compose = (words: string) =>

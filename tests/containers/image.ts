@@ -4,7 +4,7 @@ import { run } from "../packages/install.ts";
 import { cleanEnvironment, registryEnvironment } from "../support/index.ts";
 import type { Host } from "./host.ts";
 
-/** The base image has Node 24, and the npm and a few commands of this machine. The packages come from npm's cache. */
+/** The base image has Node 26, and the npm and a few commands of this machine. The packages come from npm's cache. */
 export async function buildImage(host: Host, tag: string): Promise<void> {
   const npm = async (...args: string[]): Promise<string> => (await run(host.dir, "npm", ...args)).trim();
   const node = nodeOfVersion(shippedNode, cleanEnvironment(registryEnvironment()));

@@ -51,7 +51,9 @@ test("a token outranks the name in the certificate, which counts only with authe
   const options = { endpoints: cluster.servers.endpoints.map(secured), tls: { ca, cert, key: tlsKey } };
   const web = new Client(options);
   const asApp = new Client({ ...options, user: app });
-  scope.defer(async () => void (await Promise.all([web.close(), asApp.close()])));
+  scope.defer(async () => {
+    await Promise.all([web.close(), asApp.close()]);
+  });
   const before = await put(web);
   await web.auth.userAdd("web", undefined);
   await web.auth.userGrantRole("web", "root");

@@ -111,13 +111,13 @@ test("the commands that npm start suggests work in another folder, without the P
 });
 
 test.each(["scripts/start.mjs", "scripts/test.mjs", "packages/cli/bin/quoratectl.mjs"])(
-  "on Node 18, %s names the version that it needs",
+  "on Node 24, %s names the version that it needs",
   async (script) => {
-    const node = nodeOfVersion(18, cleanEnvironment(registryEnvironment()));
+    const node = nodeOfVersion(24, cleanEnvironment(registryEnvironment()));
     expect(await runProgram(node, [join(repositoryRoot, script)])).toEqual({
       code: 1,
       stdout: "",
-      stderr: expect.stringMatching(/^Quorate needs Node 20.19 or later, but this is Node 18\S+\n$/),
+      stderr: expect.stringMatching(/^Quorate needs Node 26.4 or later, but this is Node 24\S+\n$/),
     });
   },
 );

@@ -112,6 +112,6 @@ test("a member that has got a new certificate stays when its old one is revoked"
   files.replace("in-use.crl", "renewed.der");
   await first.process.waitForOutput(/closing the connections of a revoked certificate/);
   // Each write needs both members, and the old connections are cut after a second.
-  for (const endMs = performance.now() + 2000; performance.now() < endMs; ) await keys.put("after", "1");
+  for (const endMs = performance.now() + 2000; performance.now() < endMs;) await keys.put("after", "1");
   expect((await keys.get("after")).value).toBe("1");
 });

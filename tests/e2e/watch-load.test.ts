@@ -31,7 +31,7 @@ async function openAt({ clientUrl }: ServerMember): Promise<number[]> {
 }
 
 test("a member frees the watches of broken connections", async () => {
-  // Node 24 enlarges its young generation for many rounds, which would look like a leak.
+  // Node enlarges its young generation for many rounds, which would look like a leak.
   const nodeOptions = program === "quorate" ? ["--max-semi-space-size=4"] : [];
   const [member] = (await ServerCluster.start(scope, { program, members: 1, nodeOptions })).members;
   const client = new KvClient(member.clientUrl);

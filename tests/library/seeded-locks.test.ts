@@ -54,7 +54,9 @@ test.each(seeds(1, 10))(
     let endFault = await faults.pop()?.begin();
 
     const problems: unknown[] = [];
-    const onError = (error: Error): void => void (expectedErrors.includes(error.name) || problems.push(error));
+    const onError = (error: Error): void => {
+      if (!expectedErrors.includes(error.name)) problems.push(error);
+    };
     const stop = new AbortController();
     const { signal } = stop;
     const tasks: Promise<void>[] = [];

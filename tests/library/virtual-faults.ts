@@ -56,6 +56,7 @@ export function faultsOf(members: TestMembers, admin: Etcd, random: SeededRandom
     };
   return {
     lateRequests: onWrites(async (call) => {
+      // oxlint-disable-next-line typescript/no-floating-promises -- a rejection fails the test run
       cluster.clock.startTimer(random.below(lateMs), () => void call.forward());
       return random.below(4) === 0 ? await hang() : lost;
     }),

@@ -309,7 +309,9 @@ describe("a project with nothing else", () => {
     bare = await installPacked(scope, packed);
     [endpoint = ""] = await planDevCluster(join(bare, ".quorate-dev"));
     const dev = scope.spawn({ name: "dev", command: bin("quorate"), args: ["dev"], cwd: bare });
-    scope.defer(async () => void (await dev.stop()));
+    scope.defer(async () => {
+      await dev.stop();
+    });
     await dev.waitForOutput(/The cluster is ready/);
   }, timeoutMs);
 

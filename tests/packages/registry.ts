@@ -21,6 +21,7 @@ export async function startRegistry(scope: Scope): Promise<string[]> {
     }
     response.writeHead(files.has(path) ? 200 : 404).end(files.get(path) ?? "{}");
   };
+  // oxlint-disable-next-line typescript/no-floating-promises -- a rejection fails the test run
   const server = createServer((request, response) => void answer(request, response));
   await once(server.listen(0, "127.0.0.1"), "listening");
   scope.defer(() => server[Symbol.asyncDispose]());

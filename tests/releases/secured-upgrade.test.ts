@@ -63,7 +63,7 @@ function startWriters(keyspace) {
 
 /** Restarts each member with today's program, and the leader last. */
 async function upgradeMembers(machines, client, moreWrites) {
-  for (let left = all; left.length > 0; ) {
+  for (let left = all; left.length > 0;) {
     await moreWrites();
     const { leader, members } = await client.clusterStatus();
     const leaderName = members.find(({ id }) => id === leader)?.name;

@@ -1,6 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { nodeOfVersion } from "../../scripts/gate/node-version.ts";
-import { cleanEnvironment, registryEnvironment, scaled, testSeed } from "../support/index.ts";
+import { scaled, testSeed } from "../support/index.ts";
 import { runSimulator } from "./run-simulator.ts";
 
 const [manySeeds, someSeeds] = scaled([2, 1], [6, 3]);
@@ -33,13 +32,4 @@ describe("the same seeds give the same traces", () => {
       once.slice(0, someSeeds),
     );
   });
-
-  test.for(scaled([20, 24], [20, 22, 24, 26]))(
-    "traces are the same on Node %s",
-    { timeout: perProcessMs + 240_000 },
-    (version) => {
-      const node = nodeOfVersion(version, cleanEnvironment(registryEnvironment()));
-      expect(seedsOf(runSimulator({ node, args: some, timeoutMs: perProcessMs }))).toEqual(once.slice(0, someSeeds));
-    },
-  );
 });

@@ -29,8 +29,6 @@ const linesMax = 150;
 export interface SimulatorCommand {
   /** Its path; by default `programs.sim`. */
   readonly program?: string;
-  /** Path of the Node program; by default the one that runs the tests. */
-  readonly node?: string;
   /** Options of Node. */
   readonly flags?: readonly string[];
   readonly args: readonly string[];
@@ -44,20 +42,18 @@ export interface SimulatorCommand {
  * @returns the lines that it printed.
  * @throws Error with the last of these lines when a seed fails, or when the time is over.
  */
-export function runSimulator({
-  program = programs.sim,
-  node = process.execPath,
-  flags = [],
-  args,
-  timeoutMs,
-}: SimulatorCommand): string[] {
-  const { status, error, stdout, stderr } = spawnSync(node, [...flags, "--enable-source-maps", program, ...args], {
-    cwd: repositoryRoot,
-    env: cleanEnvironment(),
-    encoding: "utf8",
-    timeout: timeoutMs,
-    maxBuffer: 64 << 20,
-  });
+export function runSimulator({ program = programs.sim, flags = [], args, timeoutMs }: SimulatorCommand): string[] {
+  const { status, error, stdout, stderr } = spawnSync(
+    process.execPath,
+    [...flags, "--enable-source-maps", program, ...args],
+    {
+      cwd: repositoryRoot,
+      env: cleanEnvironment(),
+      encoding: "utf8",
+      timeout: timeoutMs,
+      maxBuffer: 64 << 20,
+    },
+  );
   const lines = stdout.trim().split("\n");
   if (status === 0) return lines;
   const reason = error?.message ?? `ended with ${status}`;

@@ -7,7 +7,7 @@ import { gunzipSync } from "node:zlib";
 export function filesOfArchive(archive: string): Map<string, Buffer> {
   const tar = gunzipSync(readFileSync(archive));
   const files = new Map<string, Buffer>();
-  for (let at = 0; at + 512 <= tar.length && tar[at] !== 0; ) {
+  for (let at = 0; at + 512 <= tar.length && tar[at] !== 0;) {
     const text = (from: number, length: number): string =>
       tar.toString("latin1", at + from, at + from + length).replace(/\0.*$/s, "");
     const size = Number.parseInt(text(124, 12), 8);

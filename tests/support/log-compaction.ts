@@ -22,7 +22,7 @@ export async function writeUntilCompacted(
   const commit = Math.max(...(await Promise.all(members.map(commitIndexOf))));
   const hasCompacted = ({ process }: ServerMember): boolean =>
     process.logLines().some((line) => line["msg"] === "compacted Raft logs" && Number(line["compact-index"]) > commit);
-  for (const deadlineMs = performance.now() + timeoutMs; performance.now() < deadlineMs; ) {
+  for (const deadlineMs = performance.now() + timeoutMs; performance.now() < deadlineMs;) {
     await write();
     await pause(100);
     if (members.every(hasCompacted)) return;

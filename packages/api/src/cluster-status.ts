@@ -4,13 +4,7 @@ import { isLopsided, quorumOf, toleranceOf, type Voter, zoneSizes } from "./tole
 
 export type MemberRole = "voter" | "pending-voter" | "learner";
 export type MemberState =
-  | "healthy"
-  | "catching-up"
-  | "stalled"
-  | "unstarted"
-  | "unreachable"
-  | "crash-looping"
-  | "fenced";
+  "healthy" | "catching-up" | "stalled" | "unstarted" | "unreachable" | "crash-looping" | "fenced";
 
 /** Tables tell spares and standbys from other learners. */
 export type ShownRole = MemberHealth["role"] | "spare" | "standby";

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { InvariantError } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { describe, expect, test } from "vitest";
 import * as auth from "./gen/auth.gen.ts";
@@ -116,8 +116,8 @@ describe("generated codecs agree with protobufjs", () => {
     if (codec === undefined) throw new Error(`no module for ${type.fullName}`);
     const encode = codec[`encode${type.name}`] as (m: unknown) => Uint8Array;
     const decode = codec[`decode${type.name}`] as (bytes: Uint8Array) => unknown;
-    test(`${type.fullName} has the same encoding as in protobufjs`, () => {
-      fc.assert(
+    test(`${type.fullName} has the same encoding as in protobufjs`, async () => {
+      await fc.assert(
         fc.property(message(type, 3), (value) => {
           const theirs = type.encode(type.fromObject(value)).finish();
           expect(Buffer.from(encode(decode(theirs))).toString("hex")).toBe(Buffer.from(theirs).toString("hex"));
@@ -167,8 +167,8 @@ describe("wire format", () => {
     expect(rpc.decodeRangeRequest(rpc.encodeRangeRequest({ revision: -7 })).revision).toBe(-7);
   });
 
-  test("a decoder returns a message or throws a ProtoError for any bytes", () => {
-    fc.assert(
+  test("a decoder returns a message or throws a ProtoError for any bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
           rpc.decodeTxnRequest(bytes);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { hasQuorum, isLopsided, toleranceOf, type Voter } from "./tolerance.ts";
 
@@ -26,13 +26,13 @@ test.each([
   expect(toleranceOf(sets.map(votersOf))).toEqual({ members, zones });
 });
 
-test("the tolerance equals the result of trying every combination of failures", () => {
+test("the tolerance equals the result of trying every combination of failures", async () => {
   const anyVoter = fc.record({
     zone: fc.constantFrom("", "a", "b", "c", "d"),
     isHealthy: fc.nat(6).map((n) => n > 0),
     halves: fc.constantFrom([0], [1], [0, 1], [0, 1]),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyVoter, { minLength: 1, maxLength: 9, size: "max" }), (all) => {
       const sets = [0, 1].map((half) => all.filter(({ halves }) => halves.some((one) => one === half)));
       const survives = (lost: readonly Voter[]): boolean =>

@@ -103,7 +103,9 @@ describe("commits", () => {
     let gated = false;
     let syncs = 0;
     const disk = await newDisk(undefined, {
-      before: ({ operation }) => void (operation === "sync" && syncs++),
+      before: ({ operation }) => {
+        if (operation === "sync") syncs++;
+      },
       syncDelay: () => (gated ? new Promise<void>((resolve) => gates.push(resolve)) : Promise.resolve()),
     });
     const backend = await Backend.open(disk, path, testOptions());

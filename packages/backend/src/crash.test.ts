@@ -1,5 +1,5 @@
 import { SeededRandom, toHex } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import { checkDatabase } from "./check.ts";

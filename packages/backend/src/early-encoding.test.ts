@@ -160,7 +160,7 @@ describe("encoding of leaves", () => {
     const leaves = start.children.length;
     const scattered = Array.from({ length: 12 }, (_, i) => name(5 * i));
     let root = start;
-    for (let next = 0; next < scattered.length; ) {
+    for (let next = 0; next < scattered.length;) {
       const run = writer.removeRun(writer.own(root), scattered, next);
       expect(run.removed).toBeGreaterThan(0);
       root = run.root as TreeNode;
@@ -183,7 +183,7 @@ describe("encoding of leaves", () => {
       writer.generation += 1;
       root = page;
       const scattered = Array.from({ length: 300 }, (_, i) => name(10 * i + round));
-      for (let next = 0; next < scattered.length; ) {
+      for (let next = 0; next < scattered.length;) {
         const run = writer.removeRun(writer.own(root), scattered, next);
         root = run.root;
         next = run.next;

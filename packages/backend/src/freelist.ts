@@ -16,7 +16,7 @@ const lowestBit = (word: number): number => 31 - Math.clz32(word & -word);
 /** Returns the lowest position in a word where `count` bits in a row are set, or -1. */
 function runIn(word: number, count: number): number {
   let starts = word;
-  for (let length = 1; starts !== 0 && length < count; ) {
+  for (let length = 1; starts !== 0 && length < count;) {
     const more = Math.min(length, count - length);
     starts &= starts >>> more;
     length += more;

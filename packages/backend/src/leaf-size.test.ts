@@ -43,7 +43,7 @@ test.each([1100, 1400, 2100, 3000, 4100, 4500, 6200, 8300, 12_400, 17_000, 33_00
     const used = [backend.sizeInUse() / (count * size)];
     const random = new SeededRandom(size);
     const old = Array.from({ length: count }, (_, at) => rowKey(at)).filter(() => random.below(2) === 0);
-    for (let done = 0; done < old.length; ) done += backend.batch.deleteSome(key, old.slice(done));
+    for (let done = 0; done < old.length;) done += backend.batch.deleteSome(key, old.slice(done));
     await backend.commit();
     used.push(backend.sizeOfTree() / ((count - old.length) * size));
     await backend.defragment();
@@ -106,7 +106,7 @@ test("values that are read during a compaction or a defragmentation stay unchang
   const read = (number) => held.push([number, backend.batch.get(key, rowKey(number))]);
   for (let from = 0; from < count; from += 1000) {
     const old = Array.from({ length: 500 }, (_, at) => rowKey(from + 2 * at));
-    for (let done = 0; done < old.length; ) done += backend.batch.deleteSome(key, old.slice(done));
+    for (let done = 0; done < old.length;) done += backend.batch.deleteSome(key, old.slice(done));
     read(from + 1);
     const committed = backend.commit();
     read(from + 101);

@@ -1,5 +1,5 @@
 import { compareBytes, SeededRandom, toHex } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import { checkDatabase } from "./check.ts";
@@ -146,7 +146,7 @@ describe("random changes", () => {
     }
     const sorted = [...new Map(keys.map((key) => [toHex(key), key])).values()].sort(compareBytes);
     const bound = fc.oneof(fc.uint8Array({ maxLength: 4, max: 8 }), fc.constantFrom(...keys));
-    fc.assert(
+    await fc.assert(
       fc.property(bound, fc.option(bound, { nil: undefined }), fc.integer({ min: 1, max: 300 }), (from, to, limit) => {
         const inside = sorted.filter(
           (key) => compareBytes(key, from) >= 0 && (to === undefined || compareBytes(key, to) < 0),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import { checkDatabase } from "./check.ts";
@@ -96,9 +96,9 @@ describe("the checksum function", () => {
     return page;
   };
 
-  test("the checksum detects any change of one word", () => {
+  test("the checksum detects any change of one word", async () => {
     const anyWord = fc.nat(0xffffffff);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyWord, { maxLength: 200 }), fc.nat(253), anyWord, (content, at, word) => {
         const page = withChecksum(9, 256, content);
         expect([hasChecksum(page, 0, 1024), isChecksumWrong(page, 0, 1024)]).toEqual([true, false]);

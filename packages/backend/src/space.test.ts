@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import { checkDatabase } from "./check.ts";
@@ -10,12 +10,12 @@ import { bytes, contentOf, newDisk, path, testOptions } from "./testing/harness.
 import { bboltCheck, haveBbolt } from "./testing/real.ts";
 
 describe("the freelist", () => {
-  test("the freelist allocates the lowest run that is long enough, like a model with a set", () => {
+  test("the freelist allocates the lowest run that is long enough, like a model with a set", async () => {
     const action = fc.oneof(
       fc.record({ take: fc.oneof(fc.integer({ min: 1, max: 6 }), fc.integer({ min: 28, max: 100 })) }),
       fc.record({ give: fc.nat(1000), wait: fc.boolean() }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 200 }), (actions) => {
         const list = new Freelist();
         const model = new Set<number>();
@@ -233,13 +233,13 @@ describe("the page cache", () => {
     expect(cache.bytes).toBe(bytesOfOne);
   });
 
-  test("the page cache returns the newest version of each page and stays within its limit, for random requests", () => {
+  test("the page cache returns the newest version of each page and stays within its limit, for random requests", async () => {
     const action = fc.record({
       id: fc.integer({ min: 2, max: 60 }),
       pages: fc.constantFrom(1, 1, 1, 2, 7),
       what: fc.constantFrom("write", "read", "read", "get"),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 600 }), fc.constantFrom(8, 20, 100), (actions, room) => {
         const cache = new PageCache(room * 5000, 4096);
         const newest = new Map<number, number>();

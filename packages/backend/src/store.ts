@@ -414,7 +414,7 @@ export class PageStore {
     this.#unwritten = this.#encoded;
     this.#encoded = new Map();
     const onWritten = this.#encodingMemory.seal();
-    for (let i = 0; i < writes.length; ) {
+    for (let i = 0; i < writes.length;) {
       const first = (writes[i] as Write).first;
       const parts: Uint8Array[] = [];
       let next = first;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   compareBytes,
@@ -19,8 +19,8 @@ import {
 } from "./index.ts";
 
 describe("bytes", () => {
-  test("compareBytes and equalBytes agree with Buffer.compare", () => {
-    fc.assert(
+  test("compareBytes and equalBytes agree with Buffer.compare", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
         expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(a, b));
         expect(equalBytes(a, b)).toBe(Buffer.compare(a, b) === 0);
@@ -28,9 +28,9 @@ describe("bytes", () => {
     );
   });
 
-  test("compareBytes agrees with Buffer.compare for long byte strings with a common start", () => {
+  test("compareBytes agrees with Buffer.compare for long byte strings with a common start", async () => {
     const end = fc.uint8Array({ maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 240, max: 270 }), fc.nat({ max: 3 }), end, end, (length, skip, endOfA, endOfB) => {
         const a = concatBytes([new Uint8Array(length + skip), endOfA]).subarray(skip);
         const b = concatBytes([new Uint8Array(length), endOfB]);
@@ -43,8 +43,8 @@ describe("bytes", () => {
     expect([...concatBytes([Uint8Array.of(1), new Uint8Array(0), Uint8Array.of(2, 3)])]).toEqual([1, 2, 3]);
   });
 
-  test("utf8Encode and utf8Decode agree with Buffer, also for malformed text", () => {
-    fc.assert(
+  test("utf8Encode and utf8Decode agree with Buffer, also for malformed text", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), (text) => {
         expect(toHex(utf8Encode(text))).toBe(Buffer.from(text, "utf8").toString("hex"));
         expect(utf8Decode(utf8Encode(text))).toBe(Buffer.from(text, "utf8").toString("utf8"));
@@ -70,8 +70,8 @@ describe("crc32c", () => {
     expect(crc32cUpdate(0, utf8Encode("123456789"))).toBe(0xe3069283);
   });
 
-  test("crc32cUpdate gives the same checksum for bytes in one or two parts", () => {
-    fc.assert(
+  test("crc32cUpdate gives the same checksum for bytes in one or two parts", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), (bytes, cut) => {
         const at = Math.min(cut, bytes.length);
         const chained = crc32cUpdate(crc32cUpdate(0, bytes, 0, at), bytes, at);
@@ -82,8 +82,8 @@ describe("crc32c", () => {
 });
 
 describe("ids", () => {
-  test("an ID is formatted and parsed in etcd's hexadecimal form", () => {
-    fc.assert(
+  test("an ID is formatted and parsed in etcd's hexadecimal form", async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (id) => {
         expect(parseHexId(hexId(id))).toBe(id);
       }),
@@ -126,7 +126,7 @@ test("the text of a failed connection to a name with several addresses has the c
   expect(errorText(error)).toBe("connect ECONNREFUSED ::1:2380; connect ETIMEDOUT 127.0.0.1:2380");
 });
 
-test("each symbol is valid UTF-8, and other bytes are numbers", () => {
+test("each symbol is valid UTF-8, and other bytes are numbers", async () => {
   const lenient = new TextDecoder("utf-8", { ignoreBOM: true });
   // Bytes at the limits: of ASCII, of continuations, of the lengths, of surrogates and of the last code point.
   const byte = fc.constantFrom(
@@ -146,7 +146,7 @@ test("each symbol is valid UTF-8, and other bytes are numbers", () => {
     0xf4,
     0xf5,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 4 }), fc.array(byte, { maxLength: 6 }), (any, edges) => {
       const bytes = Uint8Array.from([...edges, ...any]);
       const symbols = [...symbolsOf(bytes)];

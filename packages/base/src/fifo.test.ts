@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Fifo } from "./fifo.ts";
 
-test("a Fifo returns its items in the order of an array", () => {
-  fc.assert(
+test("a Fifo returns its items in the order of an array", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.integer())), (steps) => {
       const queue = new Fifo<number>();
       const model: number[] = [];

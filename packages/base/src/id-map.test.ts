@@ -1,12 +1,12 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { IdMap } from "./id-map.ts";
 import { largestMapIn } from "./testing/index.ts";
 
-test("an IdMap has the same entries as a Map", () => {
+test("an IdMap has the same entries as a Map", async () => {
   const id = fc.oneof(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), fc.maxSafeInteger());
   const steps = fc.array(fc.tuple(fc.oneof(id, fc.constantFrom(0, 1, -1, 0n, 1n, -1n)), fc.boolean()));
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (changes) => {
       const model = new Map<string, number>();
       const maps = { bigint: new IdMap<bigint, number>(), number: new IdMap<number, number>() };

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "./utf8.ts";
 import { JsonScanner } from "./json-scanner.ts";
@@ -6,9 +6,9 @@ import { runAtOnce } from "./steps.ts";
 
 const scannerOf = (text: string): JsonScanner => new JsonScanner(utf8Encode(text));
 
-test("the scanner finds the same fields and values as JSON.parse", () => {
+test("the scanner finds the same fields and values as JSON.parse", async () => {
   const names = fc.string({ maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(names, fc.jsonValue()), fc.constantFrom(0, 1, "\t"), (value, indent) => {
       const found: [string, unknown][] = [];
       // -0 becomes 0.
@@ -26,7 +26,7 @@ test("the scanner finds the same fields and values as JSON.parse", () => {
   );
 });
 
-test("the scanner finds the same items as JSON.parse, and refuses the same malformed lists", () => {
+test("the scanner finds the same items as JSON.parse, and refuses the same malformed lists", async () => {
   const itemsOf = (text: string): unknown[] => {
     const scanner = scannerOf(text);
     const found = [] as unknown[];
@@ -34,7 +34,7 @@ test("the scanner finds the same items as JSON.parse, and refuses the same malfo
     scanner.expectEnd();
     return found;
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.constantFrom(0, 1), (items, indent) => {
       const text = `${JSON.stringify(items, undefined, indent)}\n`;
       expect(itemsOf(text)).toEqual(JSON.parse(text));

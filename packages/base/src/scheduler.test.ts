@@ -78,7 +78,9 @@ test("a lane lets only its number of callers enter in each turn, also after an i
     const turns = [entered];
     const all = Promise.all(entries.flatMap((entry) => entry?.then(() => (entered += 1)) ?? []));
     // This runs after the lane in each turn, but before the callers of this turn have continued.
-    const look = (): void => void (turns.push(entered) < 4 && clock.nextTurn(look));
+    const look = (): void => {
+      if (turns.push(entered) < 4) clock.nextTurn(look);
+    };
     clock.nextTurn(look);
     await clock.settle();
     await all;

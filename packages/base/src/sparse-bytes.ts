@@ -25,7 +25,7 @@ export class SparseBytes {
   /** @returns how many bytes were read. */
   read(target: Uint8Array, position: number): number {
     const length = Math.max(0, Math.min(target.length, this.size - position));
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const at = position + done;
       const inPage = at % pageBytes;
       const count = Math.min(pageBytes - inPage, length - done);
@@ -38,7 +38,7 @@ export class SparseBytes {
   }
 
   write(bytes: Uint8Array, position: number): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const at = position + done;
       const inPage = at % pageBytes;
       const count = Math.min(pageBytes - inPage, bytes.length - done);

@@ -24,7 +24,9 @@ test("work in parts continues in the next turn after its time in this turn is ov
   let nowMs = 0;
   clock.nowMs = () => nowMs;
   const turnsMs: number[] = [];
-  const look = (): void => void (turnsMs.push(nowMs) < 3 && clock.nextTurn(look));
+  const look = (): void => {
+    if (turnsMs.push(nowMs) < 3) clock.nextTurn(look);
+  };
   clock.nextTurn(look);
   const items = Array.from({ length: 3500 }, (_, i) => i);
   const lengths = inGroups(items, (group) => {

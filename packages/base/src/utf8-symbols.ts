@@ -29,7 +29,7 @@ function codePointAt(bytes: Uint8Array, at: number, length: number): number | un
 
 /** Splits bytes into symbols. A byte outside valid UTF-8 is a number. */
 export function* symbolsOf(bytes: Uint8Array): Generator<string | number> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const lead = bytes[at] as number;
     const length = sequenceLength(lead);
     const point = codePointAt(bytes, at, length);

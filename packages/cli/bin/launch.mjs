@@ -3,15 +3,15 @@
 /**
  * Runs `dist/<name>.mjs`. Ends the process with 1 if the bundle does not exist.
  *
- * Node 22.1 and later can cache compiled code. The cache is next to the bundle, because only users who can change the
+ * Node caches the compiled code. The cache is next to the bundle, because only users who can change the
  * bundle should be able to change the cache.
  *
  * @param {"quorate" | "quoratectl" | "quorateutl"} name
  */
 export async function launch(name) {
-  // The bundles need this function. Node 20.16 to 20.18 have it too, and an upgrade must not stop a member there.
-  if (process.getBuiltinModule === undefined) {
-    process.stderr.write(`Quorate needs Node 20.19 or later, but this is Node ${process.versions.node}.\n`);
+  const [major, minor] = process.versions.node.split(".").map(Number);
+  if (major < 26 || (major === 26 && minor < 4)) {
+    process.stderr.write(`Quorate needs Node 26.4 or later, but this is Node ${process.versions.node}.\n`);
     process.exit(1);
   }
   // An import of these modules would also load everything that they load on demand.
@@ -23,6 +23,6 @@ export async function launch(name) {
   }
   // quoratectl has a cache of its own.
   if (name !== "quoratectl")
-    process.getBuiltinModule("node:module").enableCompileCache?.(`${import.meta.dirname}/../dist/.cache`);
+    process.getBuiltinModule("node:module").enableCompileCache(`${import.meta.dirname}/../dist/.cache`);
   await import(bundle.href);
 }

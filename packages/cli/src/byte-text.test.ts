@@ -1,12 +1,12 @@
 import { equalBytes } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { bytesToText, hasOtherBytes, textToBytes } from "./byte-text.ts";
 
-test("any bytes survive as text", () => {
+test("any bytes survive as text", async () => {
   const pieces = fc.oneof(fc.uint8Array({ maxLength: 8 }), fc.string({ unit: "grapheme" }).map(textToBytes));
   const bytes = fc.array(pieces, { maxLength: 5 }).map((parts) => new Uint8Array(Buffer.concat(parts)));
-  fc.assert(fc.property(bytes, (given) => equalBytes(textToBytes(bytesToText(given)), given)));
+  await fc.assert(fc.property(bytes, (given) => equalBytes(textToBytes(bytesToText(given)), given)));
 });
 
 test("valid UTF-8 is usual text, also with a byte order mark, U+FFFD or symbols outside the first plane", () => {

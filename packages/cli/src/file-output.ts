@@ -3,7 +3,7 @@ import { systemWords } from "./system-words.ts";
 
 /** Writes everything, because the system may accept only a part, for example on an almost full disk. */
 export function writeAll(descriptor: number, data: Uint8Array): void {
-  for (let at = 0; at < data.length; ) at += writeSync(descriptor, data, at);
+  for (let at = 0; at < data.length;) at += writeSync(descriptor, data, at);
 }
 
 /**

@@ -124,7 +124,7 @@ function commandIndex(commands: readonly CommandShape[], depth: number): string 
   const groups = new Map<string, string[]>();
   for (const { path } of commands) {
     const group = path.slice(depth, -1).join(" ");
-    groups.set(group, [...(groups.get(group) ?? []), ...path.slice(-1)]);
+    groups.getOrInsert(group, []).push(...path.slice(-1));
   }
   const single = groups.get("");
   groups.delete("");

@@ -89,7 +89,10 @@ export class GuardedTransport implements Transport {
     if (this.#isAccepted) return this.#inner.stream(path, metadata, listener);
     let stream: Stream | undefined;
     const steps: ((stream: Stream) => unknown)[] = [];
-    const perform = (step: (stream: Stream) => unknown): void => void (stream ? step(stream) : steps.push(step));
+    const perform = (step: (stream: Stream) => unknown): void => {
+      if (stream) step(stream);
+      else steps.push(step);
+    };
     const go = (refusal: Failure | undefined): void => {
       if (refusal !== undefined) return listener.ended(refusal);
       stream = this.#inner.stream(path, metadata, listener);

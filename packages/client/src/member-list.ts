@@ -130,6 +130,7 @@ export class MemberDiscovery {
     const sinceMs = this.#time.nowMs() - this.#lossAtMs;
     if (sinceMs > 2 * idleIntervalMs) this.#lossPauseMs = lossIntervalMs;
     const waitMs = Math.max(0, this.#lossPauseMs - sinceMs);
+    // oxlint-disable-next-line typescript/no-floating-promises -- a search never rejects
     this.#lossTimer = this.#time.later(waitMs, () => void search());
   }
 

@@ -115,9 +115,7 @@ export function parseInitialCluster(text: string): Map<string, MemberUrl[]> {
   for (const pair of settingItems(text)) {
     const equals = pair.indexOf("=");
     const name = cleanSetting(equals < 0 ? pair : pair.slice(0, equals));
-    const urls = texts.get(name) ?? [];
-    urls.push(equals < 0 ? "" : pair.slice(equals + 1));
-    texts.set(name, urls);
+    texts.getOrInsert(name, []).push(equals < 0 ? "" : pair.slice(equals + 1));
   }
   const cluster = new Map<string, MemberUrl[]>();
   for (const [name, urls] of texts) cluster.set(name, urls.map(parseMemberUrl).sort(byText));

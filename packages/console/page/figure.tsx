@@ -1,7 +1,7 @@
 /** The members on a circle, by zone. Each majority is a shape around its working voters. */
 import { halvesOf, quorumOf } from "@quorate/api";
 import { groupsOf } from "@quorate/doctor/finding";
-import type { JSX } from "preact";
+import type { JSX, SVGAttributes } from "preact";
 import type { MemberRow } from "../src/messages.ts";
 
 const memberRadius = 104;
@@ -53,7 +53,7 @@ export function Figure({ members, hasQuorum, away = new Set(), onToggle }: Figur
   const turnOf = (member: MemberRow): number => ordered.indexOf(member) / ordered.length;
   const placeOf = (member: MemberRow): [number, number] =>
     pointAt(turnOf(member), ordered.length === 1 ? 0 : memberRadius);
-  const toggling = (group: readonly MemberRow[], label: string): JSX.SVGAttributes<SVGGElement> => {
+  const toggling = (group: readonly MemberRow[], label: string): SVGAttributes<SVGGElement> => {
     if (onToggle === undefined) return {};
     const toggle = (): void => onToggle(group.map(({ id }) => id));
     const onKeyDown = (event: KeyboardEvent): void => {

@@ -26,7 +26,7 @@ function Curve({
   field: "requestsPerSecond" | "syncMs";
 }): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
-  const plot = useRef<uPlot>();
+  const plot = useRef<uPlot>(undefined);
   useEffect(() => {
     const element = box.current as HTMLDivElement;
     const colour = (name: string) => (): string => getComputedStyle(element).getPropertyValue(name);

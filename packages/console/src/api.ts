@@ -198,6 +198,7 @@ export function openBackend(
     change: async ({ change, basis }) => {
       const done = await actionOf(change)
         .run(String(basis))
+        // oxlint-disable-next-line typescript/no-floating-promises -- it never rejects, and the answer must not wait for it
         .finally(() => void monitor.expire());
       dismissUndo(change);
       if (done !== undefined) deletion = { ...done, clusterId: caller.clusterId };

@@ -60,7 +60,9 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
           command: ctlAt(endpointOf(from), "move-leader", hexId(id)),
         };
       },
-      run: async () => void (await at(endpointOf((await find()).from), (client) => client.moveLeader(id))),
+      run: async () => {
+        await at(endpointOf((await find()).from), (client) => client.moveLeader(id));
+      },
     };
   },
 
@@ -130,7 +132,9 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
         effects,
         command: ctl("compaction", "--physical", String(revision)),
       }),
-      run: async () => void (await client.compact({ revision, physical: true }, { timeoutMs: longMs })),
+      run: async () => {
+        await client.compact({ revision, physical: true }, { timeoutMs: longMs });
+      },
     };
   },
 

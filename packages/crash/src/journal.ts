@@ -66,11 +66,7 @@ export interface NamesSyncedOperation {
 }
 
 export type JournalOperation =
-  | WriteOperation
-  | ResizeOperation
-  | NamesOperation
-  | SyncedOperation
-  | NamesSyncedOperation;
+  WriteOperation | ResizeOperation | NamesOperation | SyncedOperation | NamesSyncedOperation;
 
 /** An operation that a crash can lose. */
 export type LosableOperation = WriteOperation | ResizeOperation | NamesOperation;

@@ -23,7 +23,7 @@ const receivedBytesMax = 256 * 1024;
 /** Splits items whose header ends with their length. An incomplete last one is left out. */
 function itemsOf(bytes: Buffer, headerBytes: number, lengthBytes: number): { type: number; body: Buffer }[] {
   const items = [];
-  for (let at = 0; at + headerBytes <= bytes.length; ) {
+  for (let at = 0; at + headerBytes <= bytes.length;) {
     const end = at + headerBytes + bytes.readUIntBE(at + headerBytes - lengthBytes, lengthBytes);
     if (end <= bytes.length) items.push({ type: bytes.readUInt8(at), body: bytes.subarray(at + headerBytes, end) });
     at = end;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { newScheduler } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
@@ -24,9 +24,9 @@ class Item implements Expiring {
 }
 
 describe("deadline wheel", () => {
-  test("a deadline fires once, never early and at most 20 ms late, and not at all after its removal", () => {
+  test("a deadline fires once, never early and at most 20 ms late, and not at all after its removal", async () => {
     const step = fc.record({ delayMs: fc.integer({ min: 0, max: 12_000 }), waitMs: fc.integer({ min: 0, max: 900 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 1, maxLength: 40 }), (steps) => {
         const clock = new VirtualClock({ startMs: 1_000_000 });
         const wheel = new DeadlineWheel(newScheduler(clock));
@@ -101,8 +101,8 @@ describe("grpc-timeout", () => {
     },
   );
 
-  test("a formatted grpc-timeout is never shorter than the timeout itself", () => {
-    fc.assert(
+  test("a formatted grpc-timeout is never shorter than the timeout itself", async () => {
+    await fc.assert(
       fc.property(fc.double({ min: 0.001, max: 1e12, noNaN: true }), (ms) => {
         const back = parseTimeout(formatTimeout(ms));
         expect(back).toBeGreaterThanOrEqual(ms * 0.999999);

@@ -1,5 +1,5 @@
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type MessageFault, MessageReader } from "./message-reader.ts";
 import { grpcMessage } from "./testing/raw-peer.ts";
@@ -17,8 +17,8 @@ function read(chunks: readonly Uint8Array[], bytesMax = 1000, encoding?: string)
 }
 
 describe("message reader", () => {
-  test("messages are read correctly regardless of how their bytes are split into chunks", () => {
-    fc.assert(
+  test("messages are read correctly regardless of how their bytes are split into chunks", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 80 }), { maxLength: 6 }),
         fc.array(fc.nat({ max: 500 }), { maxLength: 8 }),
@@ -82,7 +82,7 @@ describe("message reader", () => {
     expect(read([grpcMessage(Buffer.from("x"), true)], 1000, "gzip").faults[0]?.code).toBe(13);
   });
 
-  test("small compressed messages in one frame are read as if each had its own frame", () => {
+  test("small compressed messages in one frame are read as if each had its own frame", async () => {
     const text = Buffer.from("a small message");
     const zipped = gzipSync(text);
     const kinds: readonly Buffer[] = [
@@ -96,7 +96,7 @@ describe("message reader", () => {
       grpcMessage(Buffer.alloc(20), true), // Not compressed at all.
       grpcMessage(Buffer.concat([zipped.subarray(0, -4), Buffer.of(1, 0, 0, 0)]), true), // With a wrong size.
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...kinds), { maxLength: 8 }), (frames) => {
         const together = read([Buffer.concat(frames)], 10_000, "gzip");
         const single = read(frames, 10_000, "gzip");

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Metadata } from "./metadata.ts";
 import { decodeGrpcMessage, encodeGrpcMessage } from "./status.ts";
 
 describe("grpc-message", () => {
-  test("any text survives its encoding for grpc-message, which is printable ASCII", () => {
-    fc.assert(
+  test("any text survives its encoding for grpc-message, which is printable ASCII", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), (text) => {
         const encoded = encodeGrpcMessage(text);
         expect(encoded).toMatch(/^[ -~]*$/);

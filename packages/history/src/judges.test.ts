@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { scaled, seeds } from "../../../tests/support/scale.ts";
 import { checkHistory } from "./check.ts";
@@ -55,11 +55,11 @@ function options(seed: number, operations: number): GenerateOptions {
 }
 
 describe("the two judges", () => {
-  test("agree with an exhaustive search on tiny histories, correct and broken ones", () => {
+  test("agree with an exhaustive search on tiny histories, correct and broken ones", async () => {
     const verdicts = { linearizable: 0, "not-linearizable": 0 };
     const numRuns = scaled(300, 1500);
     const anySeed = fc.integer({ min: 1, max: 2 ** 31 });
-    fc.assert(
+    await fc.assert(
       fc.property(anySeed, fc.integer({ min: 2, max: 6 }), fc.constantFrom(...breakages), (seed, length, breakage) => {
         const whole = generateHistory(options(seed, length));
         for (const history of [whole, breakHistory(whole, breakage, seed)]) {

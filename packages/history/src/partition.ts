@@ -101,7 +101,7 @@ export function partition(
   const kvsOf = new Map<number, StoredKeyValue[]>();
   for (const kv of start.kvs) {
     const group = groups.groupOf(indexRangeOf(keys, kv.key, undefined).lo);
-    kvsOf.set(group, [...(kvsOf.get(group) ?? []), kv]);
+    kvsOf.getOrInsert(group, []).push(kv);
   }
   const parts = new Map<number, Part>();
   for (const [place, any] of anyOf) {

@@ -53,13 +53,11 @@ export function collectEvidence(
       const { modRevision } = kv;
       if (modRevision === undefined) return;
       if (state > modRevision) {
-        const spans = untouched.get(kv.key) ?? [];
-        if (spans.length === 0) untouched.set(kv.key, spans);
+        const spans = untouched.getOrInsert(kv.key, []);
         spans.push({ from: modRevision + 1, to: state });
       }
       if (modRevision <= first || owners[modRevision - first] !== -1) return;
-      const seenThere = seen.get(modRevision) ?? [];
-      if (seenThere.length === 0) seen.set(modRevision, seenThere);
+      const seenThere = seen.getOrInsert(modRevision, []);
       if (values) seenThere.push(kv);
       else seenThere.push({ key: kv.key });
     });

@@ -158,7 +158,7 @@ export function searchOrder(model: SearchModel, items: SearchItems, stepsMax: nu
   };
   let stuck: { readonly left: number; readonly items: readonly number[] } | undefined;
   let rank = none;
-  for (let steps = 0; left > 0; ) {
+  for (let steps = 0; left > 0;) {
     const item = list.candidate(ranks, rank);
     if (item !== none) {
       rank = ranks[item] as number;

@@ -37,7 +37,7 @@ export class Thread<Host, Event = never> {
       if (message.kind === "result") call?.resolve(message.value);
       else call?.reject(new (message.isInput ? InputError : Error)(message.message));
     });
-    this.#worker.on("error", (cause) => {
+    this.#worker.on("error", (cause: Error) => {
       this.#end ??= new Error(`the thread of the ${host} has failed: ${cause.message}`, { cause });
     });
     this.ended = new Promise((resolve) => {

@@ -119,7 +119,7 @@ export async function applyPlan(
     const stopped = `the ${command} has stopped after ${done} of ${transactions.length} transactions`;
     if (signal?.aborted === true) throw new StoppedError(`${stopped}: it was interrupted`, again, applied);
     try {
-      for (let left = keys; left.length > 0; ) left = await attempt(client, left, applied);
+      for (let left = keys; left.length > 0;) left = await attempt(client, left, applied);
     } catch (error) {
       const isUnknown = isOutcomeUnknown(error) && !isTooLarge(error);
       const advice = [adviceFor(error, command, keys), isUnknown ? again : undefined].filter(Boolean).join("\n");

@@ -32,7 +32,7 @@ export async function* childrenOf(
   from?: Uint8Array,
 ): AsyncGenerator<ChildPage, void> {
   const { key: first, rangeEnd } = rangeOfPrefix(prefix);
-  for (let key = from ?? first, limit = pageKeysMin; ; ) {
+  for (let key = from ?? first, limit = pageKeysMin; ;) {
     const { kvs, more } = await read({ key, rangeEnd, limit, keysOnly: true });
     const children: Child[] = [];
     for (const row of kvs) {

@@ -111,7 +111,7 @@ export async function compactRevisionOf(
 ): Promise<number> {
   if (!(await isCompacted(client, 1, signal, key))) return 0;
   let readable = newest;
-  for (let gone = 1; gone + 1 < readable; ) {
+  for (let gone = 1; gone + 1 < readable;) {
     const middle = Math.floor((gone + readable) / 2);
     if (await isCompacted(client, middle, signal, key)) gone = middle;
     else readable = middle;
@@ -150,7 +150,7 @@ export async function* readKeys(
   let done = 0;
   const ask = (key: Uint8Array): Promise<RangeResponse> =>
     client.range({ ...range, key, revision, limit }, { signal, timeoutMs });
-  for (let next: Promise<RangeResponse> | undefined = ask(range.key); next !== undefined; ) {
+  for (let next: Promise<RangeResponse> | undefined = ask(range.key); next !== undefined;) {
     const { kvs, more, count }: RangeResponse = await next;
     const page = kvs.map((row) => decodeKeyValue(row));
     const last = page.at(-1);

@@ -214,12 +214,13 @@ export class LockQueue {
    */
   #leave(name: Uint8Array, entry: QueueEntry): Promise<void> {
     return new Promise((resolve) => {
+      // oxlint-disable-next-line typescript/no-floating-promises -- it never rejects
       this.#member.scheduler.clients.start(() => void this.#deleteKey(name, entry).then(resolve));
     });
   }
 
   async #deleteKey(name: Uint8Array, entry: QueueEntry): Promise<void> {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       // The caller is gone, so there is no one to inform of another error.
       isDone = await this.#tryToLeave(name, entry).catch((error: unknown) => !isOvertaken(error));
     }

@@ -142,7 +142,7 @@ async function sendBackup(
   const buffer = new Uint8Array(Math.min(chunkBytesMax, chunkHeadBytes + size));
   const head = new DataView(buffer.buffer);
   head.setBigUint64(0, id);
-  for (let at = 0; at < size; ) {
+  for (let at = 0; at < size;) {
     const count = backup.file.readAt(buffer.subarray(chunkHeadBytes), at);
     if (count === 0) throw new LifecycleError("the backup has become shorter while it was sent", unchanged);
     const chunk = buffer.subarray(0, chunkHeadBytes + count);

@@ -59,7 +59,7 @@ class DamagedDirectory {
   records(): { at: number; length: number }[] {
     const head = read(this.wal, 0, 4_000_000);
     const found: { at: number; length: number }[] = [];
-    for (let at = 0; at + 8 <= head.length; ) {
+    for (let at = 0; at + 8 <= head.length;) {
       const word = head.readBigUInt64LE(at);
       if (word === 0n) break;
       const padding = (word & (1n << 63n)) === 0n ? 0 : Number((word >> 56n) & 7n);

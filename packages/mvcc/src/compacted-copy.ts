@@ -29,7 +29,7 @@ function* keptRowKeys(rows: Pick<RowStore, "range">, revision: number): Steps<So
   invariant(builder.revision <= revision, "a compacted copy has rows after its revision");
   yield* compactIndex(index, revision);
   const kept = new SortedRowKeys();
-  for (const walk = new KeyWalk(index, emptyBytes, undefined, 0, "changed"); walk.next(); ) {
+  for (const walk = new KeyWalk(index, emptyBytes, undefined, 0, "changed"); walk.next();) {
     kept.add(records.main(walk.record), records.sub(walk.record), records.isTombstone(walk.record));
     if (kept.count % rowsPerStep === 0) yield;
   }

@@ -199,7 +199,7 @@ export class KeyArena {
   verify(): void {
     this.#words.forEach((words, chunk) => {
       let live = 0;
-      for (let at = 0; at < words.length; ) {
+      for (let at = 0; at < words.length;) {
         const bytes = recordBytes(words[at + 1] as number);
         if (words[at] !== 0) live += bytes;
         at += bytes >>> 2;

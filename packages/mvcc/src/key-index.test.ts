@@ -78,7 +78,7 @@ test.each([false, true])(
     const dropped: number[] = [];
     const steps: number[] = [];
     index.startCompaction();
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const before = dropped.length;
       isDone = index.compactSome(revisions + 1, 100, { drop: (main) => dropped.push(main) });
       steps.push(dropped.length - before);

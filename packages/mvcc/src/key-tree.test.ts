@@ -1,5 +1,5 @@
 import { compareBytes, SeededRandom } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { KeyIndex } from "./key-index.ts";
 import { KeyWalk } from "./key-walk.ts";
@@ -71,13 +71,13 @@ class IndexAndModel {
 }
 
 describe("key index", () => {
-  test("the key index finds, counts and iterates like a sorted map, with any keys", () => {
+  test("the key index finds, counts and iterates like a sorted map, with any keys", async () => {
     const key = fc.oneof(
       fc.string({ unit: fc.constantFrom("\0", "a", "b", "\xff"), maxLength: 9 }),
       fc.integer({ min: 0, max: 400 }).map((n) => `/registry/pods/${n}`),
     );
     const action = fc.record({ kind: fc.constantFrom("put", "put", "put", "remove"), key });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 400 }), fc.array(key, { maxLength: 4 }), (actions, probes) => {
         const pair = new IndexAndModel();
         for (const one of actions) {

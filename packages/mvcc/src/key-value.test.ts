@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { CorruptError, InvariantError, silentLogger } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MemoryMeta, MemoryRows } from "./conformance/index.ts";
 import { decodeKeyValue, encodeKeyValue, leaseOf, MvccStore, noLease, valueOf, withoutValue } from "./index.ts";
@@ -13,8 +13,8 @@ const counter = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 1, 
 const blob = fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ minLength: 100, maxLength: 20_000 }));
 
 describe("rows", () => {
-  test("a row decodes to the fields that were encoded", () => {
-    fc.assert(
+  test("a row decodes to the fields that were encoded", async () => {
+    await fc.assert(
       fc.property(blob, counter, counter, counter, blob, fc.bigInt(), (key, create, mod, version, value, id) => {
         const lease = toLease(id);
         const row = encodeKeyValue(key, create, mod, version, value, lease);
@@ -56,9 +56,9 @@ describe("rows", () => {
 });
 
 describe("revision keys", () => {
-  test("revision keys decode to their revisions, and sort like them", () => {
+  test("revision keys decode to their revisions, and sort like them", async () => {
     const sub = fc.integer({ min: 0, max: 0x1fffffff });
-    fc.assert(
+    await fc.assert(
       fc.property(counter, sub, counter, sub, fc.boolean(), (main, number, other, otherNumber, tombstone) => {
         const key = revisionKey(main, number, tombstone);
         checkRevisionKey(key);

@@ -1,5 +1,5 @@
 import { silentLogger } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MemoryMeta, MemoryRows } from "./conformance/index.ts";
 import {
@@ -183,9 +183,9 @@ function* leasesOf(rows: MemoryRows, meta: MemoryMeta, slice: number): Generator
 }
 
 describe("mvcc store", () => {
-  test("the store answers each range like a model with the full history, also after compactions and restarts", () => {
+  test("the store answers each range like a model with the full history, also after compactions and restarts", async () => {
     const steps = fc.array(step, { maxLength: 25 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.array(query, { maxLength: 6 }), fc.integer({ min: 1, max: 9 }), (all, queries, slice) => {
         run(all, slice, (store, model) => {
           for (const one of queries) {
@@ -219,8 +219,8 @@ describe("mvcc store", () => {
     });
   });
 
-  test("the store computes HashKV like the model, at each revision and at any point of a compaction", () => {
-    fc.assert(
+  test("the store computes HashKV like the model, at each revision and at any point of a compaction", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 20 }), fc.integer({ min: 1, max: 9 }), (all, slice) => {
         run(all, slice, (store, model) => {
           for (let revision = 0; revision <= store.revision + 1; revision++) {
@@ -244,9 +244,9 @@ describe("mvcc store", () => {
     );
   });
 
-  test("a cursor reads one revision while the store changes between its steps", () => {
+  test("a cursor reads one revision while the store changes between its steps", async () => {
     const changes = fc.array(fc.array(op, { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 15 });
-    fc.assert(
+    await fc.assert(
       fc.property(changes, changes, query, fc.integer({ min: 1, max: 3 }), (before, during, one, keys) => {
         const store = open(new MemoryRows(), new MemoryMeta(), 100);
         const model = new NaiveStore();
@@ -266,7 +266,7 @@ describe("mvcc store", () => {
         if (!("step" in cursor)) throw new Error("refused");
         const rows: unknown[] = [];
         const rest = during.slice();
-        for (let done = false; !done; ) {
+        for (let done = false; !done;) {
           const slice = cursor.step(keys, 40);
           if (slice.kind !== "slice") throw new Error("compacted under a pin");
           done = slice.done;

@@ -1,5 +1,5 @@
 import { silentLogger } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MemoryMeta, MemoryRows } from "./conformance/index.ts";
 import { decodeKeyValue, MvccStore, noLease, type RangeQuery, revisionKey, SortOrder } from "./index.ts";
@@ -43,7 +43,7 @@ function keysOf(store: MvccStore, query: RangeQuery = all): string[] {
   return outcome.rows.map((row) => text(decodeKeyValue(row).key));
 }
 
-test("a range in steps misses no key when a compaction removes deleted keys between two steps", () => {
+test("a range in steps misses no key when a compaction removes deleted keys between two steps", async () => {
   const key = fc.constantFrom("a", "b", "c", "d", "e", "f", "g", "h");
   const op: fc.Arbitrary<NaiveOp> = fc.oneof(
     key.map((name) => put(name, "v")),
@@ -51,7 +51,7 @@ test("a range in steps misses no key when a compaction removes deleted keys betw
   );
   const order = fc.constantFrom(SortOrder.none, SortOrder.descend);
   const ops = fc.array(op, { minLength: 5, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       ops,
       order,
@@ -69,7 +69,7 @@ test("a range in steps misses no key when a compaction removes deleted keys betw
         const cursor = store.rangeCursor(query, false);
         if (!("step" in cursor) || want.kind !== "ok") throw new Error("the range is refused");
         const found: string[] = [];
-        for (let isDone = false; !isDone; ) {
+        for (let isDone = false; !isDone;) {
           const slice = cursor.step(keys, 1_000_000);
           if (slice.kind !== "slice") throw new Error("the revision is compacted");
           for (const row of slice.rows) found.push(text(decodeKeyValue(row).key));

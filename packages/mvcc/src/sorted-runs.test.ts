@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SortedRuns } from "./sorted-runs.ts";
 
-test("items of any weight leave in sorted order, and equal items keep their order", () => {
+test("items of any weight leave in sorted order, and equal items keep their order", async () => {
   const items = fc.array(fc.record({ value: fc.nat({ max: 20 }), weight: fc.constantFrom(1, 1000, 5000) }));
-  fc.assert(
+  await fc.assert(
     fc.property(items, (all) => {
       const runs = new SortedRuns((a, b) => (all[a]?.value ?? 0) - (all[b]?.value ?? 0));
       for (const { weight } of all) runs.add(weight);

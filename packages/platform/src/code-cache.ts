@@ -1,4 +1,4 @@
-/** Runs a CommonJS bundle with V8's code cache. Node 20 has no such cache, and ES modules cannot use this one. */
+/** Runs a CommonJS bundle with V8's code cache. ES modules cannot use this cache. */
 
 // An import of these modules would also load everything that they load on demand.
 const fs = process.getBuiltinModule("node:fs");

@@ -25,17 +25,21 @@ test("the running Node frees old buffers near the memory limit, long before V8 w
     let buffers = Array.from({ length: 8 }, () => Buffer.alloc(${mib}));
     const dead = new WeakRef(buffers[0]);
     const allocate = async () => {
-      for (let i = 0; i < 30; i++, await turn()) globalThis.young = Array.from({ length: 5000 }, (_, i) => ({ i }));
+      for (let i = 0; i < 300; i++, await turn()) globalThis.young = Array.from({ length: 5000 }, (_, i) => ({ i }));
     };
     await allocate();
     await allocate();
-    limitGarbage(${32 * mib});
+    if (process.argv[2] === "limited") limitGarbage(${32 * mib});
+    await allocate();
     buffers = [Buffer.alloc(${2 * mib})];
     await allocate();
     process.stdout.write(JSON.stringify([dead.deref() === undefined, buffers.length, typeof gc]));`;
   const stdin = { contents, resolveDir: import.meta.dirname };
   const program = buildSync({ stdin, bundle: true, format: "esm", platform: "node", write: false }).outputFiles[0].text;
-  const run = (input: string) =>
-    JSON.parse(execFileSync(process.execPath, ["--input-type=module"], { input, encoding: "utf8" }));
-  expect(run(program)).toEqual([true, 1, "undefined"]);
+  const run = (mode: string) =>
+    JSON.parse(
+      execFileSync(process.execPath, ["--input-type=module", "-", mode], { input: program, encoding: "utf8" }),
+    );
+  expect(run("limited")).toEqual([true, 1, "undefined"]);
+  expect(run("plain")).toEqual([false, 1, "undefined"]);
 });

@@ -11,7 +11,6 @@
  */
 import {
   constants,
-  type NodeGCPerformanceDetail,
   type PerformanceEntry,
   PerformanceObserver,
   type PerformanceObserverEntryList,
@@ -56,7 +55,7 @@ function newCollector(): Collector {
   return collector;
 }
 
-type CollectionEntry = PerformanceEntry & { readonly detail: NodeGCPerformanceDetail };
+type CollectionEntry = PerformanceEntry & { readonly detail: { readonly kind: number } };
 
 const isFullCollection = (entry: PerformanceEntry): boolean =>
   (entry as CollectionEntry).detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;

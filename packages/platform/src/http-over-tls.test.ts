@@ -31,6 +31,7 @@ test.each([
   const http = createServer(
     oneByOne(newScheduler(clock), (request, response) => {
       if (request.url === "/next") {
+        // oxlint-disable-next-line typescript/no-floating-promises -- a rejection fails the test run
         request.resume().once("end", () => void connections.drain(1000));
         request.once("end", () => response.end("answered"));
         return;

@@ -342,7 +342,7 @@ class NodeFile implements DiskFile {
   async #writeZeros(size: number): Promise<void> {
     const zeros = new Uint8Array(zeroChunkBytes);
     let synced = this.size();
-    for (let at = synced; at < size; ) {
+    for (let at = synced; at < size;) {
       at += await this.#writeAsync(zeros, Math.min(zeros.length, size - at), at);
       if (at - synced < zeroSyncBytes) continue;
       await this.sync();

@@ -101,7 +101,7 @@ describe("the clock", () => {
     clock.turnNow();
     now.mockRestore();
     expect(fired).toEqual([]);
-    for (const endMs = clock.nowMs() + 104; clock.nowMs() < endMs; );
+    for (const endMs = clock.nowMs() + 104; clock.nowMs() < endMs;);
     clock.turnNow();
     expect(fired).toEqual(["one", "two"]);
     await new Promise<void>((resolve) => clock.startTimer(5, resolve));
@@ -133,7 +133,7 @@ describe("the clock", () => {
     const turns: number[] = [];
     clock.onTurn = (ms) => turns.push(ms);
     const work = (ms: number): void => {
-      for (const endMs = performance.now() + ms; performance.now() < endMs; );
+      for (const endMs = performance.now() + ms; performance.now() < endMs;);
     };
     let begunMs: number | undefined;
     const askedMs = clock.nowMs();

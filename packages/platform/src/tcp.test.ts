@@ -1,44 +1,15 @@
 import { EventEmitter, once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect, getDefaultAutoSelectFamilyAttemptTimeout, setDefaultAutoSelectFamilyAttemptTimeout } from "node:net";
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { isLinux } from "../../../tests/support/system.ts";
 import { Port } from "./port.ts";
 import { extendAddressAttempts, probeWhenIdle } from "./tcp.ts";
 
-beforeEach(() => void vi.useFakeTimers({ now: 0, toFake: ["Date", "setTimeout", "setInterval", "clearInterval"] }));
-afterEach(() => void vi.useRealTimers());
-
-/** Records the time and the arguments of each call. @param parameters of `setKeepAlive` in a version of Node. */
-function socketWith(parameters: number) {
-  const calls: unknown[][] = [];
-  const setKeepAlive = (...args: unknown[]) => calls.push([Date.now(), ...args]);
-  Object.defineProperty(setKeepAlive, "length", { value: parameters });
-  return Object.assign(new EventEmitter(), { calls, setKeepAlive });
-}
-
-test.each([
-  [4, "linux"],
-  [2, "darwin"],
-])("keepalive is set once, with etcd's values, if Node takes %i parameters on %s", (parameters, platform) => {
-  const socket = socketWith(parameters);
-  probeWhenIdle(socket, platform);
-  vi.advanceTimersByTime(60_000);
-  expect(socket.calls).toEqual([[0, true, 30_000, 15_000, 9]]);
-});
-
-test("an older Node on Linux allows one keepalive probe at a time, until the socket closes", () => {
-  const socket = socketWith(2);
-  probeWhenIdle(socket, "linux");
-  vi.advanceTimersByTime(30_000);
-  expect(socket.calls).toEqual([
-    [13_500, true, 30_000],
-    [13_700, false],
-    [27_000, true, 30_000],
-    [27_200, false],
-  ]);
-  socket.emit("close");
-  expect(vi.getTimerCount()).toBe(0);
+test("keepalive has etcd's values", () => {
+  const setKeepAlive = vi.fn();
+  probeWhenIdle({ setKeepAlive });
+  expect(setKeepAlive.mock.calls).toEqual([[{ enable: true, initialDelay: 30_000, interval: 15_000, count: 9 }]]);
 });
 
 test.runIf(isLinux)("the system probes the connections of a port after 30 s of silence", async () => {
@@ -51,7 +22,6 @@ test.runIf(isLinux)("the system probes the connections of a port after 30 s of s
     for (const socket of [client, accepted]) socket.destroy();
     port.close();
   });
-  vi.advanceTimersByTime(13_500);
   const local = `0100007F:${number.toString(16).toUpperCase().padStart(4, "0")}`;
   const rows = readFileSync("/proc/net/tcp", "utf8").split("\n").slice(1);
   const [timer = ""] = rows

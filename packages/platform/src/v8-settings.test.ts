@@ -7,7 +7,7 @@ const gib = 1024 ** 3;
 
 test("the running Node knows each setting of V8 that a member changes", () => {
   const known = execFileSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
-  const settings = v8Settings(gib, process.version, []);
+  const settings = v8Settings(gib, []);
   expect(settings).not.toEqual([]);
   for (const setting of settings) expect(known).toContain(`  ${setting.split("=")[0]} (`);
 });
@@ -25,9 +25,8 @@ test("V8 decides on the growth of the heap if the resident memory is unknown", (
 });
 
 test("a member with little memory keeps the heap small, and the options of the operator stay", () => {
-  expect(v8Settings(gib / 2, "v22.1.0", [])).toEqual([]);
-  expect(v8Settings(gib / 2, "v24.1.0", [])).toEqual(["--scavenger-max-new-space-capacity-mb=4"]);
-  expect(v8Settings(gib, "v20.19.0", ["--heap_growing_percent=30"])).toEqual(["--interrupt-budget=12000"]);
+  expect(v8Settings(gib / 2, [])).toEqual([]);
+  expect(v8Settings(gib, ["--heap_growing_percent=30"])).toEqual([]);
 });
 
 test.each([

@@ -10,20 +10,13 @@ import { residentBytes } from "./process-facts.ts";
 const roomyBytes = 1024 ** 3;
 /** Buffers count against the limit of the small heap. By default, they would cause a full collection every 20 MB. */
 const roomyGrowthPercent = 200;
-/** What Node 24 allows on a large machine. The young generation takes up to three times the size of a semi-space. */
+/** What Node allows on a large machine. The young generation takes up to three times the size of a semi-space. */
 const semiSpaceBytesMax = 64 * 1024 ** 2;
 
 /** @param given the options of Node. They take precedence. */
-export function v8Settings(memoryLimitBytes: number, nodeVersion: string, given: readonly string[]): string[] {
-  const settings: string[] = [];
-  // Node 20 has no compiler between the baseline and the optimizing one, and starts the latter too late for light loads.
-  if (nodeVersion.startsWith("v20.")) settings.push("--interrupt-budget=12000");
-  // V8 frees young buffers when they reach a multiple of this size. With the default of Node 24, a full collection
-  // always comes first. The maximum of the young generation itself is fixed by now.
-  if (nodeVersion.startsWith("v24.")) settings.push("--scavenger-max-new-space-capacity-mb=4");
-  if (memoryLimitBytes >= roomyBytes) settings.push(`--heap-growing-percent=${roomyGrowthPercent}`);
-  const nameOf = (option: string): string | undefined => option.replaceAll("_", "-").split("=")[0];
-  return settings.filter((setting) => !given.some((option) => nameOf(option) === nameOf(setting)));
+export function v8Settings(memoryLimitBytes: number, given: readonly string[]): string[] {
+  const isGiven = given.some((option) => /heap.growing/.test(option));
+  return memoryLimitBytes < roomyBytes || isGiven ? [] : [`--heap-growing-percent=${roomyGrowthPercent}`];
 }
 
 /**
@@ -79,7 +72,7 @@ export function tuneV8(memoryLimitBytes: number): void {
     delayed.memoryLimitBytes = memoryLimitBytes;
     return;
   }
-  for (const setting of v8Settings(memoryLimitBytes, process.version, process.execArgv)) setFlagsFromString(setting);
+  for (const setting of v8Settings(memoryLimitBytes, process.execArgv)) setFlagsFromString(setting);
   const bound = semiSpaceBound(memoryLimitBytes, [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""]);
   if (bound !== undefined) boundSemiSpace(bound);
   if (memoryLimitBytes < roomyBytes && !process.execArgv.some((option) => /heap.growing/.test(option)))
@@ -98,7 +91,7 @@ export function delayV8Settings(ms: number, before: () => void): void {
   }, ms).unref();
 }
 
-/** Keeps the young generation at its present size. On a large machine, Node 24 lets it grow to over 100 MB. */
+/** Keeps the young generation at its present size. On a large machine, Node lets it grow to over 100 MB. */
 export function limitYoungGeneration(): void {
   setFlagsFromString("--semi-space-growth-factor=1");
 }

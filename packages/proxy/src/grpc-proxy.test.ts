@@ -267,7 +267,7 @@ test("a proxy keeps 64 file descriptors from its clients, and warns once of many
   const budget = admit.mock.contexts[0] as ConnectionBudget;
   admit.mockRestore();
   const socket = { once: () => undefined, destroy: () => undefined } as never;
-  for (let refused = 0; refused < 3; ) if (!budget.admit(socket)) refused += 1;
+  for (let refused = 0; refused < 3;) if (!budget.admit(socket)) refused += 1;
   expect(logged.slice(2)).toMatchObject([
     { level: "warn", message: "refused a client connection", "max-connections": 100 - 64 },
   ]);

@@ -1,5 +1,5 @@
 import type { MemberId } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { tableAfter } from "./member-change.ts";
 import { confStateText, isPossibleConfState, type MemberTable, toConfState, toMemberTable } from "./member-table.ts";
@@ -87,7 +87,7 @@ describe("changes of members (§4)", () => {
     expect(after(empty, change(jointExplicit, single(addNode, 1)))).toBe("impossible");
   });
 
-  test("random changes lead to valid configurations, which are the same after conversion to a conf state and back", () => {
+  test("random changes lead to valid configurations, which are the same after conversion to a conf state and back", async () => {
     const anySingle = fc.record({
       type: fc.constantFrom(addNode, removeNode, addLearnerNode, updateNode),
       nodeId: fc.bigInt(0n, 6n) as fc.Arbitrary<MemberId>,
@@ -98,7 +98,7 @@ describe("changes of members (§4)", () => {
         changes: fc.array(anySingle, { maxLength: 4 }),
       })
       .map(({ transition, changes }) => change(transition, ...changes));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyChange, { maxLength: 12 }), (changes) => {
         let current = three;
         for (const next of changes) {

@@ -1,5 +1,5 @@
 import type { MemberId } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Entry, type EntryType, type Message, MessageType, newEntry, newMessage } from "./index.ts";
 import { Cluster } from "./testing/cluster.ts";
@@ -87,8 +87,8 @@ test("forged reports of lost entries cause neither snapshots nor many entries, a
   for (const applied of cluster.applied.values()) expect(applied).toEqual(["a", "b", "c", "d"]);
 });
 
-test("random messages from the network do not stop a member", () => {
-  fc.assert(
+test("random messages from the network do not stop a member", async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), fc.boolean(), (actions, lead) => {
       const cluster = new Cluster([1, 2, 3]);
       if (lead) cluster.elect(1);

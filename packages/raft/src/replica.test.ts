@@ -148,7 +148,9 @@ describe("snapshots", () => {
   test("a leader without a snapshot asks its caller again only after a heartbeat", () => {
     const node = compacted();
     let calls = 0;
-    node.makeSnapshot = () => void calls++;
+    node.makeSnapshot = () => {
+      calls++;
+    };
     expect([refuse(node, 6, 2), sent(node.propose(1)), calls]).toEqual([[], [], 1]);
     expect([sent(node.beat(2)), ack(node, 2), calls]).toEqual([["2+0"], [], 2]);
   });

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TermStarts } from "./term-starts.ts";
 
-test("the starts of terms answer like a list with the term of each entry, also after cuts", () => {
+test("the starts of terms answer like a list with the term of each entry, also after cuts", async () => {
   const steps = fc.array(fc.integer({ min: -2, max: 2 }), { maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.nat(8), (changes, term) => {
       const starts = new TermStarts(0, 0);
       const terms = [0];

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { AttachedKeys, noSlots } from "./attached-keys.ts";
 
-test("each key belongs to the owner to which it was attached last", () => {
+test("each key belongs to the owner to which it was attached last", async () => {
   const slot = fc.constantFrom(1, 2, 3, 63, 64, 65, 1000, 100_000);
   const step = fc.tuple(slot, fc.integer({ min: 0, max: 3 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const owners = Array.from({ length: 4 }, (_, id) => ({ id, slots: noSlots }));
       const attached = new AttachedKeys<{ id: number; slots: number[] }>();

@@ -1,6 +1,6 @@
 import { newDeleteRangeRequest, newPutRequest, newRequestOp, newTxnRequest, type RequestOp } from "@quorate/api";
 import { utf8Encode, runAtOnce } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { scaled } from "../../../tests/support/scale.ts";
 import { KeyRanges } from "./key-ranges.ts";
@@ -11,8 +11,8 @@ afterEach(() => vi.restoreAllMocks());
 const letter = fc.constantFrom("a", "b", "c", "d", "e", "f", "g", "h");
 const range = fc.record({ from: letter, to: letter });
 
-test("a key is in a set of ranges exactly if one of them contains it", () => {
-  fc.assert(
+test("a key is in a set of ranges exactly if one of them contains it", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(range, { maxLength: 4 }), { maxLength: 12 }), letter, (groups, key) => {
       const ranges = new KeyRanges();
       for (const group of groups) ranges.add(group);

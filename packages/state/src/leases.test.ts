@@ -17,7 +17,7 @@ import {
 import { type LeaseId, noMember, runAtOnce, silentLogger, toHex, toLeaseId } from "@quorate/base";
 import { decodeKeyValue, MvccStore } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { leaseTtlSecondsMax } from "./leases.ts";
 import { StateMachine } from "./state-machine.ts";
@@ -331,8 +331,8 @@ function applyTo(state: TestState, op: Exclude<Op, { kind: "restart" }>): ApplyR
   }
 }
 
-test("leases and keys are the same as in a simple model after random requests and restarts", () => {
-  fc.assert(
+test("leases and keys are the same as in a simple model after random requests and restarts", async () => {
+  await fc.assert(
     fc.property(fc.array(anyOp, { maxLength: 40 }), (ops) => {
       const state = new TestState();
       const model = new NaiveLeases();

@@ -33,7 +33,9 @@ function member(txnResponseBytesMax: number, quotaBytes = 0) {
     txnResponseBytesMax,
     quotaBytes,
     databaseSize: () => (store.revision > 2 ? quotaBytes : 0),
-    onQuotaExceeded: () => void alarms++,
+    onQuotaExceeded: () => {
+      alarms++;
+    },
   });
   let index = 0;
   const apply = (kind: number, body: Uint8Array) =>

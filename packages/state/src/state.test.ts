@@ -17,7 +17,7 @@ import {
   type TxnRequest,
 } from "@quorate/api";
 import { ConfChangeType } from "@quorate/raft";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checkTxn, txnCost } from "./kv-checks.ts";
 import { changeContext, encodeMemberJson, parseMemberJson } from "./member-record.ts";
@@ -49,8 +49,8 @@ const promote = (n: number) => ({
 const remove = (n: number) => ({ type: ConfChangeType.removeNode, nodeId: id(n), member: undefined });
 
 describe("requests in log entries", () => {
-  test("encodeRaftRequest returns the same bytes as the generated codec", () => {
-    fc.assert(
+  test("encodeRaftRequest returns the same bytes as the generated codec", async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 1 }),
         fc.oneof(

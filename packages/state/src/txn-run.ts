@@ -133,7 +133,7 @@ export class TxnRun {
       if (returnsPrevious) yield* this.#collectPrevious(deleted, prevKvs);
     } else {
       const deleteSome = this.#txn.deleteRangeInSteps(key, rangeEnd);
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const before = this.#txn.changes.length;
         const part = deleteSome(keysPerStep);
         isDone = part.isDone;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { bare, directory, emptyDisk, entryAt, fill, metadata, namesIn, settle, small, stateAt } from "./testing/log.ts";
 import { Wal } from "./wal.ts";

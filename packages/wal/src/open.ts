@@ -122,7 +122,7 @@ async function copyBroken(disk: Disk, directory: string, segment: OpenSegment): 
     copy.truncate(0);
     const chunk = new Uint8Array(copyChunkBytes);
     const size = segment.file.size();
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const count = segment.file.readAt(chunk, at);
       const part = chunk.subarray(0, count);
       // Skip zeros, which are most of a segment.

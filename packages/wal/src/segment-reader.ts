@@ -236,7 +236,7 @@ export class SegmentReader {
   /** Tells whether the part of the record in one of its sectors is zero. */
   #hasZeroSector(at: number, length: number): boolean {
     const start = this.offset + 8;
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const piece = Math.min(length - done, sectorBytes - ((start + done) % sectorBytes));
       if (isZero(this.#chunk, at + done, at + done + piece)) return true;
       done += piece;
@@ -246,7 +246,7 @@ export class SegmentReader {
 
   #isZeroFrom(position: number): boolean {
     const chunk = new Uint8Array(64 * 1024);
-    for (let at = position; at < this.#size; ) {
+    for (let at = position; at < this.#size;) {
       const count = this.#file.readAt(chunk, at);
       if (count === 0) break;
       if (!isZero(chunk, 0, count)) return false;

@@ -34,7 +34,7 @@ export function markClosed(disk: Disk, directory: string): void {
 /** Writes the first `end` bytes of a file again, so that the operating system knows that they must reach the disk. */
 export async function writeAgain(file: DiskFile, end: number): Promise<void> {
   const chunk = new Uint8Array(Math.min(chunkBytes, end));
-  for (let at = 0; at < end; ) {
+  for (let at = 0; at < end;) {
     const count = file.readAt(chunk.subarray(0, end - at), at);
     if (count === 0) break;
     file.writeAt(chunk.subarray(0, count), at);

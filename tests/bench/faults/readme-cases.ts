@@ -62,7 +62,10 @@ async function failZone(scope: Scope, program: string, zone: number): Promise<st
   const added = await cluster.join();
   const oldId = await idOf(old);
   await withClient(leader.clientUrl, async (client) => {
-    if (isEtcd(program)) return void (await waitFor("the removal", () => client.memberRemove(oldId)));
+    if (isEtcd(program)) {
+      await waitFor("the removal", () => client.memberRemove(oldId));
+      return;
+    }
     holdJoint(scope, old);
     added.startJoining([leader.clientUrl], `--replace=${old.name}`);
     const isJoint = async () => (await client.clusterStatus()).members.some(({ half }) => half === "outgoing");

@@ -13,8 +13,7 @@ function newPool(): Buffer {
   const word = (): string => random.below(2 ** 30).toString(36);
   const fields = Array.from({ length: 60 }, () => `"${word()}.k8s.io/${word()}":"${word()}`);
   const text = Buffer.alloc(poolBytes);
-  for (let at = 0; at < poolBytes; )
-    at += text.write(`${fields[random.below(fields.length)]}${word()}",`, at, "latin1");
+  for (let at = 0; at < poolBytes;) at += text.write(`${fields[random.below(fields.length)]}${word()}",`, at, "latin1");
   return text;
 }
 

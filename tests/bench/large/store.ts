@@ -148,6 +148,7 @@ export class LargeStore {
       this.#voter(0)
         .put({ key: Buffer.from("tick") })
         .catch(() => undefined);
+    // oxlint-disable-next-line typescript/no-floating-promises -- it never rejects
     const ticking = setInterval(() => void tick(), 250);
     await this.#measureStart(name, learner, wanted).finally(() => clearInterval(ticking));
     this.#report(`${name}: snapshots`, learner.process.output.split('"applied snapshot"').length - 1);

@@ -28,7 +28,7 @@ export async function putAtRate(
     await client.put({ key: keyAt(i), value });
     tookMs.push(performance.now() - begunMs);
   };
-  for (let i = 0; !isOver(i); ) {
+  for (let i = 0; !isOver(i);) {
     const due = Math.floor(((performance.now() - startedMs) * perSecond) / 1000);
     while (i < due && !isOver(i)) puts.push(put(i++));
     await pause(groupMs);

@@ -18,8 +18,7 @@ export interface Service extends Stored {
 }
 
 export type Probe =
-  | { httpGet: { path: string; port: string }; timeoutSeconds: number }
-  | { exec: { command: string[] } };
+  { httpGet: { path: string; port: string }; timeoutSeconds: number } | { exec: { command: string[] } };
 
 export type ValueSource = { fieldRef: { fieldPath: string } } | { secretKeyRef: { name: string; key: string } };
 

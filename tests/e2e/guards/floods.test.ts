@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { encodeRangeRequest, KVMethods, WatchMethods } from "@quorate/api";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
-import { nodeOfVersion } from "../../../scripts/gate/node-version.ts";
 import { freePort, pause, repositoryRoot, Scope, ServerCluster } from "../../support/index.ts";
 import { largeKeys, outcomes, peakMib, PlainClient, times, watchRequest } from "./plain-client.ts";
 import { crowd } from "./watcher-crowd.ts";
@@ -25,8 +24,8 @@ certificates.certificate("own");
 const tlsFlags = [`--cert-file=${certificates.path("own.pem")}`, `--key-file=${certificates.path("own.key")}`];
 
 /** Starts a member with 20 MB of values, and maybe a proxy in front of it. Returns the one that gets the floods. */
-async function start(major: number, kind: string, limitMib: number, scheme: "http" | "https") {
-  const node = nodeOfVersion(major);
+async function start(kind: string, limitMib: number, scheme: "http" | "https") {
+  const node = process.execPath;
   const address = `127.0.0.1:${await freePort()}`;
   const url = `${scheme}://${address}`;
   const own = [`--memory-limit=${limitMib}MiB`, ...(scheme === "https" ? tlsFlags : [])];
@@ -98,16 +97,16 @@ async function flood(url: string) {
   return { quiet, results: await outcomes(calls) };
 }
 
-describe.skipIf(!existsSync("/proc/self/status")).each([20, 24])("on Node %i", { timeout: 400_000 }, (major) => {
+describe.skipIf(!existsSync("/proc/self/status"))("floods", { timeout: 400_000 }, () => {
   test.each(["member", "proxy"])(
     "a %s with 512 MiB stays below that under floods, and serves a quiet client",
     async (kind) => {
-      const { url, flooded } = await start(major, kind, 512, "http");
+      const { url, flooded } = await start(kind, 512, "http");
       const { quiet, results } = await flood(url);
       const { counts } = quiet.watch(["quiet"]);
       await expect.poll(() => counts.created).toBe(1);
 
-      console.log(`the ${kind} on Node ${major} has reached ${Math.round(peakMib(flooded))} MiB`);
+      console.log(`the ${kind} has reached ${Math.round(peakMib(flooded))} MiB`);
       expect(results).toEqual(["ok"]);
       expect(peakMib(flooded)).toBeLessThan(512);
       for (const account of ["watches", "open_calls", "responses"])
@@ -122,13 +121,11 @@ describe.skipIf(!existsSync("/proc/self/status")).each([20, 24])("on Node %i", {
   ])(
     "a %s with 256 MiB and all the %s watchers that it takes over TLS keeps them under floods, and its limit",
     async (kind, protocol) => {
-      const { url, flooded } = await start(major, kind, 256, "https");
+      const { url, flooded } = await start(kind, 256, "https");
       const watchers = await crowd(scope, url, protocol, 5000);
       const { results } = await flood(url);
 
-      console.log(
-        `the ${kind} on Node ${major} with ${watchers.length} watchers has reached ${Math.round(peakMib(flooded))} MiB`,
-      );
+      console.log(`the ${kind} with ${watchers.length} watchers has reached ${Math.round(peakMib(flooded))} MiB`);
       expect(results).toEqual(["ok"]);
       expect(peakMib(flooded)).toBeLessThan(256);
       expect(flooded.output).toContain("it asks for a stream, and the rest of the memory is for short calls");

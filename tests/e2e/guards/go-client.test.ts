@@ -18,7 +18,9 @@ describe.skipIf(command === undefined)("etcd's Go client", { timeout: 120_000 },
     const dataDir = join(scope.dir("dev"), "data");
     const [address] = await planDevCluster(dataDir);
     const dev = scope.spawn({ name: "dev", command: ownBinary("quorate"), args: ["dev", `--data-dir=${dataDir}`] });
-    scope.defer(async () => void (await dev.stop()));
+    scope.defer(async () => {
+      await dev.stop();
+    });
     await dev.waitForOutput(/is ready/, 60_000);
     await new PlainClient(scope, `http://${address}`).fill(60);
     const pid = Number(execFileSync("pgrep", ["-P", String(dev.pid), "-f", join(dataDir, "m1")], { encoding: "utf8" }));

@@ -11,6 +11,7 @@ export function connectTo(scope: Scope, clientUrl: string, options: Partial<Grpc
   const { hostname, port } = new URL(clientUrl);
   const target = { host: hostname, port: Number(port) };
   const client = new GrpcClient({ target, receiveMessageBytesMax: messageBytesMax, ...options });
+  // oxlint-disable-next-line typescript/no-floating-promises -- it waits for the open streams, which end with their member
   scope.defer(() => void client.close());
   return client;
 }

@@ -13,7 +13,7 @@ export type HeaderChoices = Readonly<Record<string, readonly (string | undefined
 function framesOf(input: Uint8Array): Uint8Array[] {
   const bytes = Buffer.from(input);
   const frames: Uint8Array[] = [];
-  for (let at = 0; at + frameHeadBytes <= bytes.length; ) {
+  for (let at = 0; at + frameHeadBytes <= bytes.length;) {
     const end = at + frameHeadBytes + bytes.readUIntBE(at, 3);
     if (end <= bytes.length) frames.push(input.subarray(at, end));
     at = end;

@@ -11,7 +11,7 @@ export async function minimised(target: Target, input: Uint8Array, failure: Fail
   const endMs = performance.now() + limitMs;
   let least = input;
   for (let size = input.length >>> 1; size > 0; size >>>= 1) {
-    for (let at = 0; at < least.length && performance.now() < endMs; ) {
+    for (let at = 0; at < least.length && performance.now() < endMs;) {
       const shorter = new Uint8Array(least.length - Math.min(size, least.length - at));
       shorter.set(least.subarray(0, at));
       shorter.set(least.subarray(at + size), at);

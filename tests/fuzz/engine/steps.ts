@@ -12,7 +12,7 @@ export interface Step {
 /** @param kinds number of different kinds. */
 export function stepsOf(input: Uint8Array, kinds: number): Step[] {
   const steps: Step[] = [];
-  for (let at = 0; at + 2 < input.length; ) {
+  for (let at = 0; at + 2 < input.length;) {
     const length = ((input[at + 1] as number) << 8) | (input[at + 2] as number);
     const data = input.subarray(at + 3, at + 3 + length);
     steps.push({ kind: (input[at] as number) % kinds, data });

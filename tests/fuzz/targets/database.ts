@@ -104,7 +104,7 @@ export const database: Target = {
   run: async (input) => {
     sample ??= await makeSample();
     const image = sample.slice();
-    for (let at = 0; at + 3 < input.length; ) {
+    for (let at = 0; at + 3 < input.length;) {
       const position = ((input[at] as number) << 8) | (input[at + 1] as number);
       const bytes = input.subarray(at + 3, at + 3 + (input[at + 2] as number));
       image.set(bytes.subarray(0, Math.max(0, image.length - (position % image.length))), position % image.length);

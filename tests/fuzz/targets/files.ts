@@ -27,7 +27,7 @@ const segment = `${directory}/${"0".repeat(16)}-${"0".repeat(16)}.wal`;
 function framed(input: Uint8Array): Uint8Array {
   const frames: Uint8Array[] = [];
   let crc = 0;
-  for (let at = 0; at + 1 < input.length; ) {
+  for (let at = 0; at + 1 < input.length;) {
     const type = input[at] as number;
     const data = input.subarray(at + 2, at + 2 + (input[at + 1] as number));
     at += 2 + data.length;

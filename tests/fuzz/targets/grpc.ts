@@ -63,7 +63,7 @@ export const headerBlocks: Target = {
     const decoder = new HpackDecoder(listBytesMax);
     const encoder = new HpackEncoder();
     const second = new HpackDecoder(Number.POSITIVE_INFINITY);
-    for (let at = 0; at < input.length; ) {
+    for (let at = 0; at < input.length;) {
       const end = Math.min(input.length, at + 1 + (input[at] as number));
       const source = Buffer.from(input.buffer, input.byteOffset, input.length);
       const list = refusalOr([ConnectionError], () => decoder.decode(source, at + 1, end));

@@ -43,7 +43,7 @@ const encoded = ({ bucket, key, value }: Row): Uint8Array =>
 
 function rowsOf(input: Uint8Array): Row[] {
   const rows: Row[] = [];
-  for (let at = 0; at + 2 < input.length; ) {
+  for (let at = 0; at + 2 < input.length;) {
     const [bucket, keyLength, valueLength] = input.subarray(at, at + 3) as unknown as [number, number, number];
     const middle = at + 3 + keyLength;
     const value = input.subarray(middle, middle + valueLength);

@@ -106,7 +106,9 @@ async function startNode(name: string, endpoints: readonly string[], access: obj
   const spawn = (): Program => {
     const started = scope.spawn({ name, command, args, cwd: dir, env: { HOME: dir } });
     // Only Patroni stops its PostgreSQL.
-    scope.defer(async () => void (await started.stop(30_000)));
+    scope.defer(async () => {
+      await started.stop(30_000);
+    });
     return started;
   };
   const node: Node = {

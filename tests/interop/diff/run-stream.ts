@@ -101,7 +101,7 @@ export async function shrink(
       end = Math.min(end, best.stream.length - 1 + piece);
     }
   }
-  for (let smallerFound = true; smallerFound && !late(); ) {
+  for (let smallerFound = true; smallerFound && !late();) {
     smallerFound = false;
     for (let i = best.stream.length - 1; i >= 0 && !smallerFound; i--) {
       const request = best.stream[i] as Request;

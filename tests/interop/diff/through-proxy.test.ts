@@ -5,5 +5,9 @@ vi.stubEnv("DIFF_VIA", "grpc-proxy");
 
 test("the tests of this file use the proxy", async () => expect((await import("./via.ts")).via).toBe("grpc-proxy"));
 
-describe("calls through the proxy", async () => void (await import("./calls.test.ts")));
-describe("random watches through the proxy", async () => void (await import("./watch-random.test.ts")));
+describe("calls through the proxy", async () => {
+  await import("./calls.test.ts");
+});
+describe("random watches through the proxy", async () => {
+  await import("./watch-random.test.ts");
+});

@@ -71,11 +71,15 @@ async function forceAndGrow(installer: Installer, label: string, members: readon
 }
 
 const stories: Record<string, Story> = {
-  "a first start": async (installer) => void (await firstStart(installer, 3)),
-  "a first start whose last member has the state existing": async (installer) =>
-    void (await firstStart(installer, 3, 1)),
-  "a first start of five whose last two have the state existing": async (installer) =>
-    void (await firstStart(installer, 5, 2)),
+  "a first start": async (installer) => {
+    await firstStart(installer, 3);
+  },
+  "a first start whose last member has the state existing": async (installer) => {
+    await firstStart(installer, 3, 1);
+  },
+  "a first start of five whose last two have the state existing": async (installer) => {
+    await firstStart(installer, 5, 2);
+  },
   "a restore": async (installer, scope) => {
     const { members, restore } = await loseCluster(installer, scope);
     for (const { flags } of members)

@@ -14,7 +14,7 @@ export function replay(library: Library, { config, commands }: Schedule): Cluste
 export function shrink(failed: Cluster, tries = 3000): Cluster {
   let least = failed;
   let left = tries;
-  for (let size = Math.ceil(least.commands.length / 2); size >= 1 && left > 0; ) {
+  for (let size = Math.ceil(least.commands.length / 2); size >= 1 && left > 0;) {
     const before = least;
     for (let at = least.commands.length - size; at >= 0 && left > 0; at -= size, left--) {
       const again = replay(least.library, { config: least.config, commands: least.commands.toSpliced(at, size) });

@@ -31,13 +31,7 @@ export const policyRequester = "policy";
 export const isByPolicy = ({ requestedBy }: Pick<Operation, "requestedBy">): boolean => requestedBy === policyRequester;
 
 export type StepAction =
-  | "add-learner"
-  | "catch-up"
-  | "move-leader"
-  | "enter-joint"
-  | "leave-joint"
-  | "promote"
-  | "remove";
+  "add-learner" | "catch-up" | "move-leader" | "enter-joint" | "leave-joint" | "promote" | "remove";
 
 /** An edit that this release can execute. */
 export interface KnownEdit extends MemberEdit {

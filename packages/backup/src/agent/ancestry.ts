@@ -190,7 +190,7 @@ export async function ancestryByStates(
   }));
   if (newest === undefined) return undefined;
   let { shared } = newest.ancestry;
-  for (let revision = lastRevisionBefore(snapshot, newest.compacted); revision > shared; ) {
+  for (let revision = lastRevisionBefore(snapshot, newest.compacted); revision > shared;) {
     const earlier = await backupAt(revision, (backup) => ({
       ...compareRows(snapshot, backup, revision),
       compacted: compactedAt(backup),

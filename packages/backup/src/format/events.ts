@@ -84,7 +84,7 @@ export function encodeChanges(changes: readonly RowChange[]): Buffer {
 /** The rows are views of `bytes`. */
 export function decodeChanges(bytes: Buffer): RowChange[] {
   const changes: RowChange[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + changeHeadBytes + bytes.readUInt32BE(at + 1);
     changes.push({ isDeletion: bytes[at] === 1, row: bytes.subarray(at + changeHeadBytes, end) });
     at = end;

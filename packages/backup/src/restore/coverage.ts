@@ -72,7 +72,7 @@ export function spansOf(segments: readonly Segment[]): RevisionSpan[] {
 export function eventsAfter(segments: readonly Segment[], revision: number, goal: number = Infinity): EventsSegment[] {
   const after = successors(segments);
   const events: EventsSegment[] = [];
-  for (let at = revision; at < goal; ) {
+  for (let at = revision; at < goal;) {
     const next = after(at);
     if (next === undefined) break;
     events.push(next);

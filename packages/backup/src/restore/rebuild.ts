@@ -129,7 +129,7 @@ export async function rebuild(
   const damage = (): string[] => [...failed.values()].filter(({ isGone }) => !isGone).map(({ message }) => message);
   const named = { revision: request.revision ?? listed.segments.at(-1)?.last ?? 0, doubt: undefined };
   let point: RestorePoint | undefined;
-  for (let timeline = listed; ; ) {
+  for (let timeline = listed; ;) {
     try {
       point ??= request.atMs === undefined ? named : await pointAt(target, timeline, request.atMs);
       const { revision } = point;

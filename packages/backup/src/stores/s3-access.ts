@@ -11,7 +11,7 @@ import { type Proxies, proxyFor } from "./proxies.ts";
 
 export const silenceMsMax = 30_000;
 
-/** Node 24 reuses a connection only if the check of the name belongs to the agent, and not just to the request. */
+/** Node reuses a connection only if the check of the name belongs to the agent, and not just to the request. */
 const httpsAgent = new HttpsAgent({ ...globalAgent.options, checkServerIdentity: checkServerName });
 
 type CaBundle = Buffer | string | undefined;

@@ -189,7 +189,7 @@ export class S3Requests {
 
   /** Repeats a request until it succeeds. @param field an element that only a successful answer has. */
   async call(request: S3Request, field?: string): Promise<{ etag: string; document: XmlElement | undefined }> {
-    for (const backOff = this.retries(); ; ) {
+    for (const backOff = this.retries(); ;) {
       try {
         const response = await this.open(request);
         const document = await documentOf(response);

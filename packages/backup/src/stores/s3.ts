@@ -13,7 +13,7 @@ async function* partsOf(content: Chunks): AsyncGenerator<{ body: Uint8Array; isL
   for await (const chunk of content) {
     const needed = Math.min(uploadPartBytes, used + chunk.length);
     if (needed > buffer.length) buffer = Buffer.concat([buffer], Math.min(uploadPartBytes, 2 * needed));
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (used === uploadPartBytes) {
         yield { body: buffer, isLast: false };
         used = 0;
@@ -44,7 +44,7 @@ export class S3Store implements ObjectStore {
 
   /** Yields the rest of each name that starts with `prefix`, up to the next slash. */
   async *#namesAfter(prefix: string): AsyncGenerator<string[], void> {
-    for (let token = ""; ; ) {
+    for (let token = ""; ;) {
       const query = { "list-type": "2", delimiter: "/", prefix, ...(token !== "" && { "continuation-token": token }) };
       const { document } = await this.#requests.call({ method: "GET", query }, "Name");
       const files = xmlChildren(document, "Contents").map((one) => fieldOf(one, "Key"));
@@ -59,7 +59,7 @@ export class S3Store implements ObjectStore {
 
   /** A broken download continues where it has ended. */
   async *read(path: string): AsyncGenerator<Uint8Array, void> {
-    for (let backOff = this.#requests.retries(), at = 0; ; ) {
+    for (let backOff = this.#requests.retries(), at = 0; ;) {
       try {
         const headers = at === 0 ? {} : { range: `bytes=${at}-` };
         const response = await this.#requests.open({ method: "GET", path, headers });
@@ -96,7 +96,10 @@ export class S3Store implements ObjectStore {
     let uploadId = "";
     try {
       for await (const { body, isLast } of partsOf(content)) {
-        if (isLast && uploadId === "") return void (await requests.call({ method: "PUT", path, body }));
+        if (isLast && uploadId === "") {
+          await requests.call({ method: "PUT", path, body });
+          return;
+        }
         uploadId ||= await this.#beginUpload(path);
         const partNumber = String(parts.length + 1);
         const { etag } = await requests.call({ method: "PUT", path, query: { partNumber, uploadId }, body });

@@ -59,6 +59,7 @@ async function runWhileHeld(
   const own = { [`${variables}_KEY`]: held.key, [`${variables}_REV`]: String(held.revision) };
   const kill = new AbortController();
   const running = io.run(command, own, { terminate: AbortSignal.any([lost, terminated]), kill: kill.signal });
+  // oxlint-disable-next-line typescript/no-floating-promises -- it never rejects
   const killSoon = (): void => void io.sleep(margin * ttlSeconds * 1000, kill.signal).then(() => kill.abort());
   lost.addEventListener("abort", killSoon, { once: true });
   const end = await running.finally(() => kill.abort());

@@ -63,9 +63,7 @@ function* reasonLines(authors: Authors): Generator<string, void> {
   const revisions = new Map<string, number[]>();
   for (const [revision, author] of authors) {
     if (author.isKnown) continue;
-    const same = revisions.get(author.reason) ?? [];
-    same.push(revision);
-    revisions.set(author.reason, same);
+    revisions.getOrInsert(author.reason, []).push(revision);
   }
   for (const [reason, all] of revisions) {
     all.sort((a, b) => a - b);

@@ -21,7 +21,7 @@ export async function firstRevisionSince(
   // Revision 1 is the empty store.
   let older = 1;
   let newer = newest + 1;
-  for (let width = Infinity; newer - older < width && newer - older > 1; ) {
+  for (let width = Infinity; newer - older < width && newer - older > 1;) {
     width = newer - older;
     const step = Math.ceil(width / samplesPerRound);
     const samples = Array.from({ length: Math.ceil((width - 1) / step) }, (_, at) => newer - 1 - at * step);

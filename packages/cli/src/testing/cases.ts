@@ -25,8 +25,7 @@ import { emptyBytes, type LeaseId, toClusterId, toLeaseId, toMemberId } from "@q
 
 /** A response of the server: a message, or a gRPC status with its text. */
 export type Reply =
-  | { readonly message: Uint8Array; readonly status?: undefined }
-  | { readonly status: number; readonly text: string };
+  { readonly message: Uint8Array; readonly status?: undefined } | { readonly status: number; readonly text: string };
 
 export interface Case {
   /** `ENDPOINT` is replaced with the address of the server. */

@@ -124,7 +124,7 @@ export class SingleSteps {
   async *#takeSteps(operation: Operation, plan: KnownPlan): AsyncGenerator<Operation, void, undefined> {
     const caller = this.#caller;
     let shown = operation;
-    for (let sinceMs = caller.nowMs(); ; ) {
+    for (let sinceMs = caller.nowMs(); ;) {
       throwIfAborted(this.#signal);
       let news: Partial<Operation>;
       try {

@@ -31,7 +31,7 @@ export interface Resource {
   closeWithClient?(): Promise<void>;
 }
 
-const channel = tracingChannel<unknown, TracedCall>("quorate:call");
+const channel = tracingChannel<TracedCall>("quorate:call");
 
 /** A member without a leader refuses such a call at once, so the client can try another one. */
 const atLeader: CallerRequest = { metadata: [requireLeader], waitsForLeader: true };

@@ -26,8 +26,7 @@ export interface SchemaIssue {
 }
 
 export type SchemaResult<Value> =
-  | { readonly value: Value; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
+  { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
 
 /** The part of Standard Schema (standardschema.dev) that `json` uses. zod, valibot and arktype implement it. */
 export interface StandardSchema<Input, Value> {

@@ -142,6 +142,7 @@ async function serve(
   const manager = new ServiceManager(env, logger);
   // An installer may start the missing members only when this one is ready.
   const onMissingMembers: ServerOverrides["onMissingMembers"] = ({ names, hasMajority }) =>
+    // oxlint-disable-next-line typescript/no-floating-promises -- it never rejects
     void manager.notify({ isReady: hasMajority, status: `waiting for ${names.join(", ")} to bootstrap the cluster` });
   const source = launch.sourceOf(config, logger, {
     audit,

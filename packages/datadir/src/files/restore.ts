@@ -295,7 +295,7 @@ function* readDatabase(
     const databaseBytes = hasChecksum ? size - checksumBytes : size;
     const hash = skipChecksum ? undefined : ports.sha256();
     const buffer = new Uint8Array(Math.min(databaseBytes, chunkBytes));
-    for (let at = 0; at < databaseBytes; ) {
+    for (let at = 0; at < databaseBytes;) {
       const chunk = buffer.subarray(0, Math.min(buffer.length, databaseBytes - at));
       if (backup.readAt(chunk, at) < chunk.length) {
         throw new RestoreError(`${backupPath} became shorter while it was read`);

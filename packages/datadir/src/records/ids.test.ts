@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { hexId, toMemberId } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { clusterIdFor, memberIdFor, RequestIds } from "./ids.ts";
 import { sha1 } from "./sha1.ts";
 
-test("SHA-1 returns the same digests as Node", () => {
-  fc.assert(
+test("SHA-1 returns the same digests as Node", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       expect(Buffer.from(sha1(bytes)).toString("hex")).toBe(createHash("sha1").update(bytes).digest("hex"));
     }),

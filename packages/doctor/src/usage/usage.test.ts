@@ -1,7 +1,7 @@
 import { tmpdir } from "node:os";
 import { newMemberListResponse, newSnapshotResponse } from "@quorate/api";
 import { MemoryDisk } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type DoctorReport, warning, type Amounts, type Usage } from "../finding.ts";
 import { bytesIn, countUsage, type UsageQuery } from "./count.ts";

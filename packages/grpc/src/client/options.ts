@@ -6,9 +6,7 @@ import type { Metadata } from "../metadata.ts";
 
 /** The server: a TCP address, a Unix socket, or a function that returns a connected or connecting socket. */
 export type DialTarget =
-  | { readonly host: string; readonly port: number }
-  | { readonly path: string }
-  | { readonly connect: () => Socket };
+  { readonly host: string; readonly port: number } | { readonly path: string } | { readonly connect: () => Socket };
 
 export interface BackoffOptions {
   /** Pause after the first failure. */

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { FrameReader } from "./frame-reader.ts";
 import { ConnectionError, Flag, FrameType } from "./frames.ts";
@@ -38,8 +38,8 @@ const anyFrame = fc.oneof(
 );
 
 describe("frame reader", () => {
-  test("frames are read correctly regardless of how their bytes are split into chunks", () => {
-    fc.assert(
+  test("frames are read correctly regardless of how their bytes are split into chunks", async () => {
+    await fc.assert(
       fc.property(
         fc.array(anyFrame, { maxLength: 8 }),
         fc.array(fc.nat({ max: 600 }), { maxLength: 12 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ConnectionError } from "./frames.ts";
 import { HpackDecoder, type HeaderList } from "./hpack-decoder.ts";
@@ -95,8 +95,8 @@ describe("HPACK decoding", () => {
     expect(decode(decoder, "bf")).toEqual(["a: 1"]);
   });
 
-  test("random bytes give a header list or a ConnectionError", () => {
-    fc.assert(
+  test("random bytes give a header list or a ConnectionError", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 8 }), (blocks) => {
         const decoder = new HpackDecoder(4096);
         try {
@@ -110,8 +110,8 @@ describe("HPACK decoding", () => {
 });
 
 describe("Huffman code", () => {
-  test("Huffman decoding reverses the encoding", () => {
-    fc.assert(
+  test("Huffman decoding reverses the encoding", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         const coded = new Uint8Array(huffmanLength(bytes));
         expect(huffmanEncode(bytes, coded, 0)).toBe(coded.length);
@@ -131,8 +131,8 @@ describe("HPACK encoding", () => {
     fc.record({ size: fc.integer({ min: 0, max: 5000 }) }),
   );
 
-  test("a decoder understands all lists of the encoder, with any sequence of table sizes", () => {
-    fc.assert(
+  test("a decoder understands all lists of the encoder, with any sequence of table sizes", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const encoder = new HpackEncoder();
         const decoder = new HpackDecoder(1 << 20);

@@ -1,5 +1,5 @@
 /** Sends random sequences of valid and invalid frames. The server must not throw, and must not keep anything. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ErrorCode, Flag, FrameType } from "../h2/frames.ts";
 import { frame, grpcMessage, type RawPeer, settingsFrame, uint32 } from "../testing/raw-peer.ts";
@@ -74,8 +74,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   ),
 );
 
-test("a random sequence of frames causes no exception, and leaves no call, timer or connection", () => {
-  fc.assert(
+test("a random sequence of frames causes no exception, and leaves no call, timer or connection", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(step, fc.nat({ max: 3 }), fc.boolean()), { maxLength: 40 }),
       fc.constantFrom(0, 3, 100_000),

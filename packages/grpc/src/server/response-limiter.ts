@@ -216,7 +216,7 @@ export class GrpcResponseLimiter implements ResponseLimiter {
   /** @param resume continues a response that had to wait. */
   open(resume: () => void, peer?: CallPeer): Reservation {
     const reservation = new Reservation(this, resume, peer);
-    this.#reservations.set(peer, (this.#reservations.get(peer) ?? new Set<Reservation>()).add(reservation));
+    this.#reservations.getOrInsertComputed(peer, () => new Set()).add(reservation);
     return reservation;
   }
 

@@ -1,5 +1,5 @@
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { clientPreface, ErrorCode, Flag, FrameType, SettingId } from "../h2/frames.ts";
 import { Metadata } from "../metadata.ts";
@@ -254,8 +254,8 @@ describe("streaming calls", () => {
     expect(credit?.payload.readUInt32BE(0)).toBe(40 * message.length);
   });
 
-  test("a handler that pauses after each message gets all of them in order, and then the half-close", () => {
-    fc.assert(
+  test("a handler that pauses after each message gets all of them in order, and then the half-close", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: 300 }), { maxLength: 20 }), fc.array(fc.nat({ max: 400 })), (sizes, cuts) => {
         let held: ServerStream | undefined;
         const seen: (number | "end")[] = [];

@@ -110,7 +110,9 @@ export class MemberHost {
     this.#exit = supervise({
       ...launch.sourceOf(config, logger, {
         // The program may start the missing members only after this one. With `join`, the cluster is already there.
-        onWaiting: () => void (launcher.mode === "join" || setTimeout(onReady, config.electionTimeoutMs)),
+        onWaiting: () => {
+          if (launcher.mode !== "join") setTimeout(onReady, config.electionTimeoutMs);
+        },
         startPasswordThread: () => startPasswordThread(this.#source),
       }),
       logger,

@@ -29,7 +29,9 @@ export class PausableClock extends NodeClock {
     let isCancelled = false;
     const timer = super.startTimer(
       delayMs,
-      this.#unlessPaused(() => void (isCancelled || fire())),
+      this.#unlessPaused(() => {
+        if (!isCancelled) fire();
+      }),
     );
     return {
       cancel: () => {

@@ -1,5 +1,5 @@
 /** tests/e2e/auth-file.test.ts runs the commands. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parse as parseYaml } from "yaml";
 import { withMember } from "../../../client/src/testing/test-members.ts";
@@ -162,7 +162,7 @@ test(
   "no step of an import of users permits more than before or after it, and an interrupted one can be repeated",
   withMember(async ({ net }) => {
     const { auth } = net.client();
-    for (const [file, stopAfter] of fc.sample(fc.tuple(anyRules, fc.nat(8)), { seed: 1, numRuns: 60 })) {
+    for (const [file, stopAfter] of await fc.sample(fc.tuple(anyRules, fc.nat(8)), { seed: 1, numRuns: 60 })) {
       const allowed = [...rightsIn(await readAccess(auth)), ...rightsIn(file)];
       for (const count of [stopAfter, undefined]) {
         for (const change of planAccess(await readAccess(auth), file, true).changes.slice(0, count)) {

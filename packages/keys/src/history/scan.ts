@@ -92,7 +92,7 @@ export async function scanVersions(
 
   async function readHalf(first: number, last: number): Promise<void> {
     if (!prefersReads) return await scan(first, last);
-    for (let revision = last; revision >= first && !versions.isFull; ) {
+    for (let revision = last; revision >= first && !versions.isFull;) {
       const kv = await readKey(client, range.key, revision, signal);
       if (kv === undefined) return await scan(first, revision);
       if (kv.modRevision >= first) versions.add({ type: "put", kv });

@@ -68,7 +68,7 @@ async function readBackwards(
   const compactRevision = await compactRevisionOf(client, key, revision, signal);
   const oldest = Math.max(compactRevision, since);
   const versions = new NewestVersions(versionsMax, bytesMax);
-  for (let kv: KeyValue | undefined = newest; kv !== undefined && kv.modRevision >= since; ) {
+  for (let kv: KeyValue | undefined = newest; kv !== undefined && kv.modRevision >= since;) {
     versions.add({ type: "put", kv });
     onProgress?.(versions.kept.length, Math.min(newest.version, versionsMax));
     if (versions.isFull || kv.modRevision <= Math.max(createRevision, compactRevision)) break;

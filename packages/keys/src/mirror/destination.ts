@@ -116,7 +116,7 @@ export class MirrorDestination {
     deleted.sort(compareBytes);
     const rangeEnd = keyAfter(deleted.at(-1) as Uint8Array);
     const existing: Uint8Array[] = [];
-    for (let key = deleted[0]; key !== undefined; ) {
+    for (let key = deleted[0]; key !== undefined;) {
       const request = { key, rangeEnd, keysOnly: true, limit: pageKeys };
       const { kvs, more } = await this.#outages.read(() => this.#client.range(request, withoutTimeout));
       for (const row of kvs) existing.push(decodeKeyValue(row).key);
@@ -131,7 +131,7 @@ export class MirrorDestination {
     const bytes = writeBytesOf(writes);
     const options = { timeoutMs: this.#options.timeoutMs + 3 * bytes * this.#msPerByte };
     const put = isGuarded || success.length > 1 ? undefined : success[0]?.requestPut;
-    for (let isInDoubt = false; ; ) {
+    for (let isInDoubt = false; ;) {
       try {
         if (isInDoubt) await this.#voidAttempts(options);
         isInDoubt = false;

@@ -69,7 +69,7 @@ export class Outages {
 
   /** Like `readKeys`. After an outage, it continues at the next key. */
   async *keys(range: Required<RequestRange>, revision: number): AsyncGenerator<KeyValue, void> {
-    for (let last: Uint8Array | undefined; ; ) {
+    for (let last: Uint8Array | undefined; ;) {
       try {
         const rest = { ...range, key: last === undefined ? range.key : keyAfter(last) };
         for await (const kv of readKeys(this.#client, rest, revision, withoutTimeout)) {

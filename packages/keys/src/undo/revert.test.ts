@@ -1,6 +1,6 @@
 /** `undo --revisions` against a real member under virtual time. */
 import { toLeaseId } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { withMember } from "../../../client/src/testing/test-members.ts";
 import { applyPlan } from "../apply.ts";
@@ -147,7 +147,7 @@ test(
     const client = net.client();
     await write(
       client,
-      fc.sample(fc.constantFrom("a", "a=1", "a=2", "b", "b=1", "c=1"), { seed: 1, numRuns: 60 }).join(" "),
+      (await fc.sample(fc.constantFrom("a", "a=1", "a=2", "b", "b=1", "c=1"), { seed: 1, numRuns: 60 })).join(" "),
     );
     const textOf = (changes) =>
       changes
@@ -155,7 +155,7 @@ test(
           [key[0], before?.modRevision, after?.modRevision, isInterleaved].join(),
         )
         .sort();
-    for (const revisions of fc.sample(fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 4 }), {
+    for (const revisions of await fc.sample(fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 4 }), {
       seed: 1,
       numRuns: 60,
     })) {

@@ -33,7 +33,7 @@ export const revisionSpansText = (revisions: readonly number[]): string =>
 
 /** Returns the span that has a revision. */
 export function spanWith(spans: readonly UndoSpan[], revision: number): UndoSpan | undefined {
-  for (let lo = 0, hi = spans.length; lo < hi; ) {
+  for (let lo = 0, hi = spans.length; lo < hi;) {
     const middle = (lo + hi) >> 1;
     const { first, last } = spans[middle] as UndoSpan;
     if (revision < first) hi = middle;

@@ -1,5 +1,5 @@
 /** The assertions of fencing and split brain are about a member's own state. No message of a peer may trip one. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { toJson } from "@quorate/datadir";
 import { scaled } from "../../../../tests/support/scale.ts";

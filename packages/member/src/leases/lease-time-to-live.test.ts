@@ -1,12 +1,12 @@
 import { decodeLeaseTimeToLiveResponse, encodeLeaseTimeToLiveResponse, leasepb, newResponseHeader } from "@quorate/api";
 import { concatBytes, toLeaseId } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeTimeToLive, encodeTimeToLive, unknownLease } from "./lease-time-to-live.ts";
 
-test("the time to live of a lease has the same bytes between members as etcd's message, also with its keys", () => {
+test("the time to live of a lease has the same bytes between members as etcd's message, also with its keys", async () => {
   const keys = fc.array(fc.uint8Array({ minLength: 1, maxLength: 200 }), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.bigInt({ min: 1n, max: 2n ** 62n }), fc.nat(), keys, (number, ttl, some) => {
       const id = toLeaseId(number);
       const parts = some.map((key) => encodeLeaseTimeToLiveResponse({ keys: [key] }));

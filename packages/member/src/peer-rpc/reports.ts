@@ -178,7 +178,7 @@ export function clustersIn(reports: readonly ReportFromUrl[]): SeenCluster[] {
   const urls = new Map<bigint, string[]>();
   for (const one of [...ofKind(reports, "member"), ...ofKind(reports, "etcd")]) {
     const { clusterId } = one.kind === "member" ? one.handshake : one;
-    urls.set(clusterId, [...(urls.get(clusterId) ?? []), one.url]);
+    urls.getOrInsert(clusterId, []).push(one.url);
   }
   return [...urls].map(([clusterId, some]) => ({ clusterId, urls: some }));
 }

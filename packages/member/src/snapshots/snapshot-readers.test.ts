@@ -26,7 +26,7 @@ function startHash(store: MvccStore, revision: number): HashJob {
 
 /** Reads the rest of a range, and returns the number of rows. */
 function finishRange(cursor: RangeCursor): number {
-  for (let rows = 0; ; ) {
+  for (let rows = 0; ;) {
     const slice = cursor.step(500, 1 << 20);
     if (slice.kind !== "slice") throw new Error(slice.kind);
     rows += slice.rows.length;

@@ -24,8 +24,7 @@ export const text = (data: Uint8Array): string => Buffer.from(data).toString("la
 const order = (a: string, b: string): number => Buffer.compare(Buffer.from(a, "latin1"), Buffer.from(b, "latin1"));
 
 export type NaiveRange =
-  | { kind: "ok"; keys: NaiveChange[]; count: number; more: boolean }
-  | { kind: "compacted" | "future" };
+  { kind: "ok"; keys: NaiveChange[]; count: number; more: boolean } | { kind: "compacted" | "future" };
 
 /** A simple model of the store. It keeps all changes in a list, and searches the whole list for each answer. */
 export class NaiveStore {

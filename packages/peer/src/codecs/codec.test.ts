@@ -8,7 +8,7 @@ import {
   MessageType,
   newEntry,
 } from "@quorate/raft";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ChunkBuilder } from "./chunk-builder.ts";
 import { type FrameEncoder, MessageDecoder, messageEncoder } from "./message-codec.ts";
@@ -251,8 +251,8 @@ describe("random messages that arrive in parts", () => {
     fc.array(fc.nat(120), { minLength: 60, maxLength: 120 }),
   );
 
-  test("all messages on the message stream arrive as they were sent", () => {
-    fc.assert(
+  test("all messages on the message stream arrive as they were sent", async () => {
+    await fc.assert(
       fc.property(messagesArb, cutsArb, (messages, cuts) => {
         const got: Message[] = [];
         if (messages.length === 0) return;
@@ -262,8 +262,8 @@ describe("random messages that arrive in parts", () => {
     );
   });
 
-  test("all appends on the msgapp stream arrive as they were sent, also with heartbeats between them", () => {
-    fc.assert(
+  test("all appends on the msgapp stream arrive as they were sent, also with heartbeats between them", async () => {
+    await fc.assert(
       fc.property(appendsArb, cutsArb, (messages, cuts) => {
         const got: Message[] = [];
         const encoder = new MsgAppEncoder();

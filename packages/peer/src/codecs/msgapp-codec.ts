@@ -162,7 +162,7 @@ export class MsgAppDecoder extends FrameParser {
 
   /** Decodes an append with very many entries as several shorter ones. */
   *#continuedInParts(reader: EntryReader, count: number, commit: LogIndex): Generator<Message, Message, undefined> {
-    for (let left = count; ; ) {
+    for (let left = count; ;) {
       const entries = reader.read(Math.min(left, entriesPerPart));
       left -= entries.length;
       const message = this.#continued(entries, commit);

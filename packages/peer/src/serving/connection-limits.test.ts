@@ -175,7 +175,7 @@ test("a posted message in chunks of one byte is refused before it needs much mem
   const identity = `X-Server-Version: 3.6.0\r\nX-Etcd-Cluster-ID: ${hexId(testClusterId)}\r\nX-Server-From: b2\r\n`;
   const socket = await open(member);
   socket.resume().write(`POST /raft HTTP/1.1\r\nHost: a\r\n${identity}Transfer-Encoding: chunked\r\n\r\n`);
-  // Node 26 joins the chunks that arrive together.
+  // Node joins the chunks that arrive together.
   socket.setNoDelay();
   for (let sent = 0; sent < 100_000 && !socket.destroyed; sent++) {
     socket.write("1\r\nx\r\n");

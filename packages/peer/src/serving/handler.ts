@@ -244,7 +244,7 @@ export class PeerHandler {
     const headers = this.#clusterHeaders();
     const isLarge = bytes.length > smallPostBytes;
     let parts: ReturnType<typeof decodeInParts> | undefined;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       if (isLarge) await this.#context.scheduler.posts.enter();
       if (body.isAborted) throw new Error("the body was refused");
       let message: Message;

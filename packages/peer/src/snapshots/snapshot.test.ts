@@ -54,7 +54,9 @@ describe("snapshots between members", () => {
             yield whole.subarray(at, at + 60_000);
           }
         },
-        close: () => void state.closed++,
+        close: () => {
+          state.closed++;
+        },
       },
     };
   }

@@ -1,5 +1,5 @@
 import { CorruptError } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ChunkedBody } from "./chunked-body.ts";
 
@@ -46,9 +46,9 @@ describe("the decoder for the chunked encoding", () => {
     expect(() => read(latin1(wire))).toThrow(message);
   });
 
-  test("a chunked body is decoded even if it arrives in parts", () => {
+  test("a chunked body is decoded even if it arrives in parts", async () => {
     const parts = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(parts, fc.boolean(), fc.array(fc.nat({ max: 400 })), (chunks, ends, cuts) => {
         let wire = "";
         let data = "";

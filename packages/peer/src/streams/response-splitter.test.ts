@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer as createHttpServer, type IncomingMessage, type Server as HttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, test } from "vitest";
 import { ResponseSplitter } from "./response-splitter.ts";
 import { Dialer } from "../dialing/dialer.ts";
@@ -93,7 +93,7 @@ describe("a request with a response splitter", () => {
   test("readBody returns the body with its chunked encoding", async () => {
     const url = await listening(
       createHttpServer((_request, response) => {
-        // Node 24 would join two writes of one turn into one chunk.
+        // Node would join two writes of one turn into one chunk.
         response.write("first", () => response.end("x".repeat(200_000)));
       }),
     );

@@ -139,7 +139,7 @@ test("members of neighbouring steps accept each other, and the old key ends with
 test("a client's first ca.pem accepts the members for five rotations, and its first certificate for none", async () => {
   const first = await clientCredentials(stages[0], "app");
   const rows = [];
-  for (let key = stages[0]; rows.length < 6; ) {
+  for (let key = stages[0]; rows.length < 6;) {
     const [, ...steps] = await stagesOf(key);
     key = steps[2];
     const renewed = await clientCredentials(key, "app");

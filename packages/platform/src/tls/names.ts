@@ -22,7 +22,7 @@ export function subjectValues(certificate: X509Certificate, attribute: "CN" | "O
 
 /** Returns the subject for a message or a label. If it is empty, as from cert-manager, the alternative names stand for it. */
 export const subjectText = ({ subject, subjectAltName }: Partial<X509Certificate>): string =>
-  // Node 20 gives undefined for an empty subject, although its type says string.
+  // Node can give undefined for an empty subject, although its type says string.
   subject ? subject.replaceAll("\n", ", ") : (subjectAltName ?? "");
 
 /** Subject alternative names. */

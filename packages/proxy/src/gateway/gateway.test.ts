@@ -81,6 +81,7 @@ async function openGateway(ports: readonly number[], start?: StartConnection) {
 const nameFrom = (socket: Socket): Promise<string> => text(socket.end());
 
 test("a server answers through the gateway after the client has ended its side", async () => {
+  // oxlint-disable-next-line typescript/no-floating-promises -- a rejection fails the test run
   const { port } = await serve((socket) => void text(socket).then((request) => socket.end(`got ${request}`)));
   const { dial } = await openGateway([port]);
   expect(await text(dial().end("a request"))).toBe("got a request");
@@ -91,6 +92,7 @@ test("a client can send through the gateway after the server has ended its side"
   const request = new Promise<string>((resolve) => {
     received = resolve;
   });
+  // oxlint-disable-next-line typescript/no-floating-promises -- a rejection fails the test run
   const { port } = await serve((socket) => void text(socket.end("bye")).then(received));
   const { dial } = await openGateway([port]);
   const client = dial();

@@ -229,7 +229,7 @@ export class Leasing {
   async write(txn: TxnRequest, writes: readonly EncodedRange[], send: Send, user: string): Promise<TxnResponse> {
     const deletedRanges = writes.filter(({ rangeEnd }) => rangeEnd.length > 0).length;
     if (deletedRanges > deletedRangesMax) throw new KvError("tooManyOps");
-    for (let revision = 0; ; ) {
+    for (let revision = 0; ;) {
       const response = await this.#tryWrite(txn, writes, send, user, revision);
       const { header = newResponseHeader(), succeeded, responses } = response;
       this.#learn(header);

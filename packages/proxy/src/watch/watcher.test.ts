@@ -32,7 +32,9 @@ test("a client that stops reading again and again gets each event once, if its w
       expect(owner.isReading).toBe(true);
       for (const { kv } of decodeWatchResponse(concatBytes(parts)).events) seen.push(decodeKeyValue(kv).modRevision);
     },
-    pause: () => void pauses++,
+    pause: () => {
+      pauses++;
+    },
     onProgress: () => undefined,
     onCompacted: () => undefined,
   };

@@ -1,5 +1,5 @@
 import { concatBytes, CorruptError, emptyBytes, InvariantError, type MemberId, toMemberId } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { describe, expect, test } from "vitest";
 import {
@@ -153,15 +153,15 @@ const changeV2Object = (c: ConfChangeV2): object => ({
 const bare = (e: Entry): Entry => newEntry(e.type, e.term, e.index, e.data);
 const bareMessage = (m: Message): Message => ({ ...m, entries: m.entries.map(bare) });
 
-function expectSameAsProtobufjs<T>(
+async function expectSameAsProtobufjs<T>(
   type: string,
   values: fc.Arbitrary<T>,
   toObject: (value: T) => object,
   encode: (value: T) => Uint8Array,
   decode: (bytes: Uint8Array) => T,
   strip: (value: T) => T = (value) => value,
-): void {
-  fc.assert(
+): Promise<void> {
+  await fc.assert(
     fc.property(values, (value) => {
       const ours = encode(value);
       const object = toObject(value);
@@ -176,8 +176,8 @@ function expectSameAsProtobufjs<T>(
 describe("codecs have the same results as protobufjs", () => {
   test("entries are encoded and decoded like protobufjs does", () =>
     expectSameAsProtobufjs("Entry", entry, entryObject, codec.encodeEntry, codec.decodeEntry, bare));
-  test("hard states are encoded and decoded like protobufjs does", () => {
-    expectSameAsProtobufjs(
+  test("hard states are encoded and decoded like protobufjs does", async () => {
+    await expectSameAsProtobufjs(
       "HardState",
       hardState,
       (s) => ({ term: String(s.term), vote: String(s.vote), commit: String(s.commit) }),
@@ -199,9 +199,9 @@ describe("codecs have the same results as protobufjs", () => {
     expectSameAsProtobufjs("Snapshot", snapshot, snapshotObject, codec.encodeSnapshot, codec.decodeSnapshot));
   test("messages are encoded and decoded like protobufjs does", () =>
     expectSameAsProtobufjs("Message", message, messageObject, codec.encodeMessage, codec.decodeMessage, bareMessage));
-  test("changes of members are encoded and decoded like protobufjs does", () => {
+  test("changes of members are encoded and decoded like protobufjs does", async () => {
     const change = fc.record({ id, type: fc.constantFrom(0, 1, 2, 3), nodeId: id, context: bytes });
-    expectSameAsProtobufjs(
+    await expectSameAsProtobufjs(
       "ConfChange",
       change as fc.Arbitrary<ConfChange>,
       changeObject,
@@ -209,14 +209,14 @@ describe("codecs have the same results as protobufjs", () => {
       (b) => codec.decodeConfChange(b),
     );
   });
-  test("joint changes of members are encoded and decoded like protobufjs does", () => {
+  test("joint changes of members are encoded and decoded like protobufjs does", async () => {
     const single = fc.record({ type: fc.constantFrom(0, 1, 2, 3), nodeId: id });
     const change = fc.record({
       transition: fc.constantFrom(0, 1, 2),
       changes: fc.array(single, { maxLength: 5 }),
       context: bytes,
     });
-    expectSameAsProtobufjs(
+    await expectSameAsProtobufjs(
       "ConfChangeV2",
       change as fc.Arbitrary<ConfChangeV2>,
       changeV2Object,
@@ -234,10 +234,10 @@ describe("entries", () => {
     expect(codec.encodeEntry(e)).toBe(first);
   });
 
-  test("large data from entryData is encoded in place, with the same bytes as other data", () => {
+  test("large data from entryData is encoded in place, with the same bytes as other data", async () => {
     const size = fc.constantFrom(1, 32_767, 32_768, 70_000, 2_200_000);
     const header = fc.record({ type: fc.constantFrom(0, 1, 2), term: counter, index: counter, size });
-    fc.assert(
+    await fc.assert(
       fc.property(header, ({ type, term, index, size }) => {
         const data = codec.entryData(size);
         expect(data.every((byte) => byte === 0)).toBe(true);
@@ -462,7 +462,7 @@ describe("decoders", () => {
     expect(() => codec.decodeEntry(fromHex("2205"), 0, 2, "segment 3 at 40")).toThrow("segment 3 at 40: ");
   });
 
-  test("decoders return a value or throw a CorruptError for random bytes", () => {
+  test("decoders return a value or throw a CorruptError for random bytes", async () => {
     const decoders: ((b: Uint8Array) => unknown)[] = [
       (b) => codec.decodeEntry(b),
       (b) => codec.decodeMessage(b),
@@ -471,7 +471,7 @@ describe("decoders", () => {
       (b) => codec.decodeConfChange(b),
       (b) => codec.decodeConfChangeV2(b),
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(message, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }), fc.nat(), (m, flips, cut) => {
         const valid = codec.encodeMessage(m);
         for (const [at, value] of flips) valid[at % valid.length] = value;

@@ -190,7 +190,7 @@ export class TestNode {
   /** Completes all work of the disk and the state machine. */
   work(): void {
     this.drain();
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       const appended = this.finishAppend();
       busy = this.finishApply() || appended;
     }

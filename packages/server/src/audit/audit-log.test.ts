@@ -6,7 +6,8 @@ const key = Buffer.from("k");
 
 function linesOf(cluster) {
   const lines = [];
-  void new AuditLog(cluster.leader(), { write: (line) => lines.push(JSON.parse(line)) });
+  // It subscribes to the member.
+  new AuditLog(cluster.leader(), { write: (line) => lines.push(JSON.parse(line)) });
   return lines;
 }
 

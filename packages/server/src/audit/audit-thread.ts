@@ -30,7 +30,7 @@ function serve(output: LogOutput): void {
   /** A full disk can cut a line. The next one must not continue it. */
   let isInLine = false;
   const write = (line: string): void => {
-    for (let rest: Uint8Array = Buffer.from(isInLine ? `\n${line}` : line); rest.length > 0; ) {
+    for (let rest: Uint8Array = Buffer.from(isInLine ? `\n${line}` : line); rest.length > 0;) {
       try {
         rest = rest.subarray(output.write(rest));
         isInLine = rest.length > 0;

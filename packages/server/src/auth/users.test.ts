@@ -30,8 +30,9 @@ const codeOf = (error: { code?: string }): string | undefined => error.code;
 /** root and ann have the password `p:w`, and the tokens `root.1` and `ann.1`. */
 async function started(jwt?: JwtTokens) {
   const warnings: unknown[] = [];
-  const log = (level: string, text: string, fields?: LogFields) =>
-    void (level === "warn" && warnings.push([text, fields]));
+  const log = (level: string, text: string, fields?: LogFields) => {
+    if (level === "warn") warnings.push([text, fields]);
+  };
   const served = await ServedMember.start([], { log }, jwt);
   const { auth } = served.member.stateMachine;
   auth.roles.put({ name: "app", permissions: [] });

@@ -153,7 +153,9 @@ test.each([
 test("a RangeError of a handler is logged as an internal error with its stack, and a malformed request is not", async () => {
   const errors: (LogFields | undefined)[] = [];
   const served = await ServedMember.start([], {
-    log: (level, _message, fields) => void (level === "error" && errors.push(fields)),
+    log: (level, _message, fields) => {
+      if (level === "error") errors.push(fields);
+    },
   });
   await expect(served.call(range, Uint8Array.of(0x0a, 0x7f))).rejects.toThrow(/^grpc: error unmarshalling request: /);
   expect(errors).toEqual([]);

@@ -15,8 +15,7 @@ const stalledAfter = 3;
 const workingAfter = 2;
 
 export type DiskState =
-  | { readonly kind: "working" | "overdue" }
-  | { readonly kind: "stalled"; readonly reason: string };
+  { readonly kind: "working" | "overdue" } | { readonly kind: "stalled"; readonly reason: string };
 
 export interface DiskSample {
   readonly oldest: DiskOperation | undefined;

@@ -17,7 +17,7 @@ export function groupByAddress(urls: readonly MemberUrl[]): MemberUrl[][] {
   for (const url of urls) {
     // Port 0 means any free port, so each such URL gets its own.
     const address = isLocalSocket(url) ? url.host : url.port === 0 ? url.text : `${url.host}:${url.port}`;
-    groups.set(address, [...(groups.get(address) ?? []), url]);
+    groups.getOrInsert(address, []).push(url);
   }
   return [...groups.values()];
 }

@@ -17,7 +17,7 @@ export const prefixBytesMax = 128;
 export function prefixesOf(wholeKey: string): string[] {
   const key = wholeKey.slice(0, prefixBytesMax);
   const prefixes: string[] = [];
-  for (let end = 0; end < key.length && prefixes.length < depthMax; ) {
+  for (let end = 0; end < key.length && prefixes.length < depthMax;) {
     end = key.indexOf("/", end + 1) + 1 || key.length;
     prefixes.push(key.slice(0, end));
   }

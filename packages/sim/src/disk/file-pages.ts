@@ -48,7 +48,7 @@ export class FilePages {
 
   read(target: Uint8Array, position: number): number {
     const length = Math.max(0, Math.min(target.length, this.size - position));
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const at = position + done;
       const offset = at % pageBytes;
       const count = Math.min(pageBytes - offset, length - done);
@@ -62,7 +62,7 @@ export class FilePages {
   }
 
   write(bytes: Uint8Array, position: number): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const at = position + done;
       const offset = at % pageBytes;
       const count = Math.min(pageBytes - offset, bytes.length - done);

@@ -28,6 +28,11 @@ const twoSnapshots: Scenario = {
     cluster.heal();
     await cluster.mustPut("after", "1");
     await cluster.converged();
+    cluster.expect(
+      snapshots >= 2,
+      "G9",
+      `the follower got ${snapshots} snapshots, so the scenario has missed its case`,
+    );
   },
 };
 

@@ -71,9 +71,7 @@ export const textField = (no: number): ProtoField<string> => converted(bytesFiel
 function wireValues(message: Uint8Array): Map<number, WireValue[]> {
   const found = new Map<number, WireValue[]>();
   const add = (tag: number, value: WireValue): void => {
-    const values = found.get(tag >>> 3) ?? [];
-    values.push(value);
-    found.set(tag >>> 3, values);
+    found.getOrInsert(tag >>> 3, []).push(value);
   };
   decodeCommitted((reader, end) => {
     while (reader.at < end) {

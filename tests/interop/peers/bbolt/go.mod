@@ -1,6 +1,6 @@
 module quorate.dev/peers/bbolt
 
-go 1.25.0
+go 1.27.0
 
 tool go.etcd.io/bbolt/cmd/bbolt
 
@@ -8,6 +8,6 @@ require (
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
 	github.com/spf13/cobra v1.10.2 // indirect
 	github.com/spf13/pflag v1.0.10 // indirect
-	go.etcd.io/bbolt v1.5.0 // indirect
+	go.etcd.io/bbolt v1.5.1 // indirect
 	golang.org/x/sys v0.45.0 // indirect
 )

@@ -45,11 +45,11 @@ type request struct {
 }
 
 type compare struct {
-	Key      string      `json:"key"`
-	RangeEnd string      `json:"rangeEnd"`
-	Target   string      `json:"target"`
-	Result   string      `json:"result"`
-	Value    interface{} `json:"value"`
+	Key      string `json:"key"`
+	RangeEnd string `json:"rangeEnd"`
+	Target   string `json:"target"`
+	Result   string `json:"result"`
+	Value    any    `json:"value"`
 }
 
 // kv is a stored key. A client may have seen only some of its fields, so seenKv has pointers.

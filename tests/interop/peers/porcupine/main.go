@@ -40,12 +40,12 @@ func main() {
 
 func judge(recorded *history) string {
 	model := porcupine.Model{
-		Init: func() interface{} { return first(recorded.Start) },
-		Step: func(before, input, _ interface{}) (bool, interface{}) {
+		Init: func() any { return first(recorded.Start) },
+		Step: func(before, input, _ any) (bool, any) {
 			return step(before.(*state), input.(*operation))
 		},
-		Equal: func(a, b interface{}) bool { return a.(*state).trace == b.(*state).trace },
-		Hash:  func(a interface{}) uint64 { return a.(*state).hash },
+		Equal: func(a, b any) bool { return a.(*state).trace == b.(*state).trace },
+		Hash:  func(a any) uint64 { return a.(*state).hash },
 	}
 	last := recorded.lastSeen()
 	var operations []porcupine.Operation

@@ -174,7 +174,7 @@ func (s *state) satisfies(c *compare) bool {
 	return true
 }
 
-func number(of interface{}) int64 {
+func number(of any) int64 {
 	if text, isText := of.(string); isText {
 		parsed, _ := strconv.ParseInt(text, 10, 64)
 		return parsed

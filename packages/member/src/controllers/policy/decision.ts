@@ -188,7 +188,7 @@ const rebalance: Rule = ({ voters, candidates, leader, settings }) => {
   const gaining: PolicyMember[] = [];
   const losing: PolicyMember[] = [];
   // One swap may not be enough, for example to get from 4 + 1 voters per zone to 2 + 2 + 1.
-  for (let after = voters; whenHealthy(after).zones <= whenHealthy(voters).zones; ) {
+  for (let after = voters; whenHealthy(after).zones <= whenHealthy(voters).zones;) {
     const before = after;
     const crowding = (one: PolicyMember): number => votersInZoneOf(one, before);
     const [from] = movable

@@ -139,7 +139,7 @@ test("without --auto-defrag, files and alarm stay", async () => {
   expect(await after(5000)).toEqual({ full: 3, alarm: true });
 });
 
-async function compactingCluster(overrides = {}, logger = undefined) {
+async function compactingCluster(overrides = {}, logger?) {
   const cluster = await MemoryCluster.start(1, {
     logger,
     overrides: { quotaBytes: mebibyte, bootstrapRows: [bootstrapRow], ...overrides },

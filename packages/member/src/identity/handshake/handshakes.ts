@@ -26,8 +26,7 @@ import { PeerState } from "./peer-state.ts";
 
 /** The result of a call at the peer URLs of a member. */
 export type HandshakeResult =
-  | { readonly kind: "handshake"; readonly handshake: Handshake }
-  | Exclude<PeerRpcResult<never>, { kind: "answer" }>;
+  { readonly kind: "handshake"; readonly handshake: Handshake } | Exclude<PeerRpcResult<never>, { kind: "answer" }>;
 
 /** A member that is missing, silent or fenced is asked again after this number of heartbeat intervals. */
 const repeatHeartbeats = 2;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   aheadHandshake,
@@ -204,7 +204,7 @@ const anyHandshake = (n, other, makers) =>
     })
     .map(({ make, ...fields }) => make(n, fields));
 
-test("of two branches after a recovery, exactly one goes on, and no member leaves a write that nobody has dropped", () => {
+test("of two branches after a recovery, exactly one goes on, and no member leaves a write that nobody has dropped", async () => {
   const property = fc.property(
     anyHandshake(1, 2, [aheadHandshake, recoveredHandshake]),
     anyHandshake(2, 1, [recoveredHandshake]),
@@ -229,17 +229,18 @@ test("of two branches after a recovery, exactly one goes on, and no member leave
       if (ofA.served && ofB.served) expect(ofA.leaves).toBe(!ofB.leaves);
     },
   );
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
-test("of two serving branches after an accident, exactly one stops", () => {
+test("of two serving branches after an accident, exactly one stops", async () => {
   const branchOf = (n) =>
     fc.record({
       revision: fc.integer({ min: 2, max: 4 }),
       partners: fc.constantFrom([], [10n * n, 10n * n + 1n]),
       membership: fc.constantFrom("unknown", "member", "removed"),
     });
-  const property = fc.property(branchOf(1n), branchOf(2n), (...branches) => {
+  const property = fc.property(branchOf(1n), branchOf(2n), (a, b) => {
+    const branches = [a, b];
     // Two branches that have removed each other both stop.
     fc.pre(branches.some(({ membership }) => membership !== "removed"));
     const handshakes = branches.map(({ revision, partners, membership }, at) => {
@@ -272,5 +273,5 @@ test("of two serving branches after an accident, exactly one stops", () => {
     });
     expect(stops[0]).toBe(!stops[1]);
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });

@@ -60,16 +60,7 @@ export type BranchDecision =
   | { readonly kind: "resume"; readonly branchPeer: Handshake };
 
 export type RecoveryRule =
-  | "dropped"
-  | "removed"
-  | "contained"
-  | "stopped"
-  | "chosen"
-  | "rank"
-  | "written"
-  | "unwritten"
-  | "no-quorum"
-  | "apart";
+  "dropped" | "removed" | "contained" | "stopped" | "chosen" | "rank" | "written" | "unwritten" | "no-quorum" | "apart";
 
 /** The row of part R that fits a pair of members. */
 export interface PairDecision {

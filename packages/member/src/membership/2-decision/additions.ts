@@ -26,9 +26,7 @@ export interface Addition {
 }
 
 type AdditionDecision =
-  | Addition
-  | { readonly kind: "wait" }
-  | { readonly kind: "refuse"; readonly refusal: ChangeRefusal };
+  Addition | { readonly kind: "wait" } | { readonly kind: "refuse"; readonly refusal: ChangeRefusal };
 
 export function additionFacts(context: MemberContext, peerUrls: readonly string[]): AdditionFacts {
   const view = viewOf(context);

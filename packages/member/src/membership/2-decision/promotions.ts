@@ -23,8 +23,7 @@ export interface PromotionFacts {
 }
 
 type PromotionDecision =
-  | { readonly kind: "promote" | "wait" | "not-leader" }
-  | { readonly kind: "refuse"; readonly refusal: ChangeRefusal };
+  { readonly kind: "promote" | "wait" | "not-leader" } | { readonly kind: "refuse"; readonly refusal: ChangeRefusal };
 
 export function promotionFacts(context: MemberContext, readiness: Readiness, id: MemberId): PromotionFacts {
   const view = viewOf(context);

@@ -25,7 +25,11 @@ const key = (text, end = "") => ({ key: btoa(text), range_end: btoa(end) });
 /** The user vault may use `vault/`, and only write `drop`. The user web has no rights. */
 async function started() {
   const lines = [];
-  const logger = { log: (_level, message, fields) => void (message === "refused a request" && lines.push(fields)) };
+  const logger = {
+    log: (_level, message, fields) => {
+      if (message === "refused a request") lines.push(fields);
+    },
+  };
   const served = await ServedMember.start(["--auth-token-ttl=3600"], logger);
   const { auth } = served.member.stateMachine;
   const permission = (type, from, to) => ({ type, key: utf8Encode(from), rangeEnd: utf8Encode(to) });

@@ -17,7 +17,7 @@ beforeAll(async () => {
 
 test("a client that reads page by page gets every key exactly once", async () => {
   const seen: string[] = [];
-  for (let from = utf8Encode("key"), more = true; more; ) {
+  for (let from = utf8Encode("key"), more = true; more;) {
     const page = encodeRangeRequest({ key: from, rangeEnd, limit: 300 });
     const answer = decodeRangeResponse(await served.call(KVMethods.range, page));
     seen.push(...answer.kvs.map((row) => utf8Decode(decodeKeyValue(row).key)));

@@ -9,7 +9,7 @@ import {
   type ResponseOp,
 } from "@quorate/api";
 import { runAtOnce } from "@quorate/base";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { areLarge, deleteRangeParts, isLarge, txnParts } from "./response-parts.ts";
 
@@ -46,13 +46,13 @@ const { txn } = fc.letrec<{ op: ResponseOp; txn: ReturnType<typeof newTxnRespons
     .map((some) => ({ ...newTxnResponse(), ...some })),
 }));
 
-test("a response in parts has the same bytes as a response that is encoded at once", () => {
-  fc.assert(
+test("a response in parts has the same bytes as a response that is encoded at once", async () => {
+  await fc.assert(
     fc.property(txn, (response) => {
       expect(Buffer.concat(runAtOnce(txnParts(response)))).toEqual(Buffer.from(encodeTxnResponse(response)));
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(deletion, (response) => {
       const parts = Buffer.concat(runAtOnce(deleteRangeParts(response)));
       expect(parts).toEqual(Buffer.from(encodeDeleteRangeResponse(response)));

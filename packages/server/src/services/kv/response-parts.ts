@@ -103,7 +103,7 @@ function field(fieldTag: number, parts: Parts): Uint8Array[] {
 
 function* rowParts(rows: readonly Uint8Array[], rowTag: number): Steps<Uint8Array[]> {
   const parts: Uint8Array[] = [];
-  for (let from = 0; from < rows.length; ) {
+  for (let from = 0; from < rows.length;) {
     let bytes = 0;
     let to = from;
     while (to < rows.length && to - from < rowsPerPart && bytes < bytesPerPart)
@@ -150,7 +150,7 @@ function* largeOpParts(op: ResponseOp): Steps<Uint8Array[]> {
 /** Encodes a `TxnResponse`. Joins small operations into one part, because a connection needs time for each part. */
 export function* txnParts({ header, succeeded, responses = [] }: Partial<TxnResponse>): Steps<Uint8Array[]> {
   const parts = [headerPart(header), succeeded === true ? [Uint8Array.of(0x10, 1)] : []];
-  for (let from = 0; from < responses.length; ) {
+  for (let from = 0; from < responses.length;) {
     let to = from;
     for (let bytes = 0; to < responses.length; to++) {
       bytes += estimatedBytes([responses[to] as ResponseOp]);
