@@ -111,7 +111,7 @@ test("arbitrary handshakes of a peer can stop or fence a member, but never trip 
         seen.add(member.identity.fence === undefined ? "serves" : "fenced");
         continue;
       }
-      seen.add(node.stopped.once === undefined ? node.stopped.kind : "joins");
+      seen.add(node.stopped.cause?.kind ?? node.stopped.kind);
       await cluster.settle(member.stop());
       // Without its directory, the member would wait for a cluster that does not exist.
       if (member.storage.identity.record.loss?.isDiscarded === true) return;
@@ -123,7 +123,7 @@ test("arbitrary handshakes of a peer can stop or fence a member, but never trip 
   });
   // The values are functions, so a smaller example would say no more.
   await fc.assert(property, { numRuns: scaled(60, 400), endOnFailure: true });
-  expect(seen).toEqual(new Set(["conflict", "fenced", "joins", "rejoin", "serves"]));
+  expect(seen).toEqual(new Set(["conflict", "discarded", "fenced", "leaving-branch", "stopped-serving", "serves"]));
 });
 
 test("a member that starts does not take the highest possible term from a handshake", async () => {
@@ -144,7 +144,7 @@ test("a handshake with a field of another type is refused, and the member serves
   const valid = handshakeFor(member.identity.lastHandshake(), { sender: none, branch: none, receiver: none }, 1);
   const { card } = JSON.parse(toJson({ handshake: valid }));
   const answerTo = (more) => cluster.settle(member.answerIdentity(JSON.stringify({ card: { ...card, ...more } })));
-  for (const name of ["id", "disk", "term", "lastIndex", "spans", "voters", "side", "receiver"])
+  for (const name of ["id", "disk", "term", "lastIndex", "spans", "voters", "side", "about"])
     for (const value of [null, -1, 0.5, "x", [null]]) expect(await answerTo({ [name]: value }), name).toBeUndefined();
   expect(await answerTo({})).toBeDefined();
   await cluster.settle(cluster.put(member, "k", "v"));
