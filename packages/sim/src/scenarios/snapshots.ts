@@ -21,6 +21,8 @@ const twoSnapshots: Scenario = {
     });
     for (let round = 0; round < 4; round++) {
       cluster.heal();
+      const before = snapshots;
+      await cluster.until("the next snapshot", () => snapshots > before, 30_000);
       await cluster.wait(150);
       cluster.isolate(lagging);
       for (let i = 0; i < 12; i++) await cluster.mustPut(`r${round} ${i}`, String(i));
