@@ -50,9 +50,14 @@ test.skipIf(!canPlayMachines)(
     const time = new Date().toISOString();
     await write("del --prefix app/");
     await rpc.run(`quoratectl compact ${await operator.shipped(await write("put other 2"))}`);
-    expect((await rpc.attempt(undo)).stderr).toMatch(
-      /has compacted the values from before revision.*\n.*--from TARGET/,
+    expect((await rpc.attempt(undo)).stderr).toMatch(/has compacted the values from before revision.*\n.*Add --from/);
+    const from = /--from \S+/.exec(fromBackup)[0];
+    const found = /2 keys in one request, at .*\n +--revisions (\d+)/.exec(
+      (await rpc.attempt(`${find.trim()} ${from}`)).stderr,
     );
+    await rpc.run(`${fromHistory.trim().replace("41", found[1])} ${from} --yes`);
+    await expectKeys();
+    await operator.shipped(await write("del --prefix app/"));
     expect(await rpc.run(`echo y | TZ=Asia/Kolkata ${fromBackup.replace("10m ago", time)}`)).toContain(
       "+05:30 is revision",
     );

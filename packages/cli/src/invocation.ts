@@ -28,6 +28,14 @@ export function givenText({ options }: FlagContext, name: string): string | unde
   return options.string(name);
 }
 
+/** Returns `--from`, if given. @param others flags of this command that need it too. */
+export function givenBackup(c: FlagContext, ...others: readonly string[]): string | undefined {
+  const from = givenText(c, "from");
+  const unused = ["history", "identity", ...others].find((name) => c.options.given(name));
+  if (from === undefined && unused !== undefined) throw badArgs(`--${unused} needs --from`);
+  return from;
+}
+
 export function expectArguments(args: readonly string[], ...names: readonly string[]): readonly string[] {
   if (args.length === names.length) return args;
   const advice = args.length > names.length ? "Put a value with spaces in quotation marks." : undefined;

@@ -47,6 +47,8 @@ export interface Usage {
   readonly total: Amounts;
   /** A tree in preorder, with the largest sibling first. A prefix includes its children. The top has depth 0. */
   readonly prefixes: readonly (Amounts & { readonly prefix: string; readonly depth: number })[];
+  /** All groups, the largest first, if the keys were counted by groups. Then there are no prefixes. */
+  readonly groups?: readonly (Amounts & { readonly name: string })[];
   /** The keys with the most revisions, if they have more than one. */
   readonly mostRevisions: readonly { readonly key: string; readonly revisions: number; readonly bytes: number }[];
 }

@@ -41,16 +41,17 @@ export class StoppedError extends KeysError {
 const leaseCallsMax = 64;
 
 /** Returns the keys that can still get their lease, and adds the others to `skipped`. */
-export async function withLiveLeases(
+export async function withLiveLeases<Key extends KeyDifference>(
   client: Client,
-  keys: readonly KeyDifference[],
+  keys: readonly Key[],
   skipped: Skipped[],
-): Promise<KeyDifference[]> {
+): Promise<Key[]> {
   const leases = new Set(keys.flatMap((one) => one.wanted?.lease || []));
   const ended = new Set<bigint | undefined>();
   const ask = async (id: bigint) => ({ id, ttl: (await client.leaseTimeToLive(toLeaseId(id))).ttl });
   for await (const { id, ttl } of mapAhead(leases, leaseCallsMax, ask)) if (ttl < 0) ended.add(id);
-  for (const one of keys) if (ended.has(one.wanted?.lease)) skipped.push({ ...one, why: "leaseEnded" });
+  for (const one of keys)
+    if (ended.has(one.wanted?.lease) && one.isOptional !== true) skipped.push({ ...one, why: "leaseEnded" });
   return keys.filter((one) => !ended.has(one.wanted?.lease));
 }
 
@@ -60,23 +61,31 @@ const toOp = ({ key, wanted }: KeyDifference): RequestOp =>
     : { ...newRequestOp(), requestPut: { ...newPutRequest(), key, value: wanted.value, lease: wanted.lease } };
 
 /** Writes all keys or none, and updates `applied`. @returns the keys for another attempt, which are fewer. */
-async function attempt(client: Client, keys: readonly KeyDifference[], applied: Applied): Promise<KeyDifference[]> {
+async function attempt(
+  client: Client,
+  keys: readonly KeyDifference[],
+  absentKey: Uint8Array | undefined,
+  applied: Applied,
+): Promise<KeyDifference[]> {
   const { skipped } = applied;
   const unchanged = { ...newCompare(), target: CompareTarget.MOD };
-  const compare = keys.map(({ key, now }) => ({ ...unchanged, key, modRevision: now?.modRevision ?? 0 }));
-  const failure = keys.map(({ key }) => ({ ...newRequestOp(), requestRange: { ...newRangeRequest(), key } }));
+  const guarded = absentKey === undefined ? keys : [...keys, { key: absentKey, now: undefined }];
+  const compare = guarded.map(({ key, now }) => ({ ...unchanged, key, modRevision: now?.modRevision ?? 0 }));
+  const failure = guarded.map(({ key }) => ({ ...newRequestOp(), requestRange: { ...newRangeRequest(), key } }));
   try {
     const { succeeded, responses, header } = await client.txn({ compare, success: keys.map(toOp), failure });
     if (succeeded) {
       if (header !== undefined) applied.revisions.push(header.revision);
       return [];
     }
+    if (absentKey !== undefined && responses.at(-1)?.responseRange?.kvs[0] !== undefined)
+      throw new KeysError(`a client has created ${shortKeyText(absentKey)} meanwhile`);
     const left: KeyDifference[] = [];
     for (const [at, one] of keys.entries()) {
       const row = responses[at]?.responseRange?.kvs[0];
       const now = row && decodeKeyValue(row);
       if (now?.modRevision === one.now?.modRevision) left.push(one);
-      else if (!isSame(one.wanted, now)) skipped.push({ ...one, why: "changed" });
+      else if (!isSame(one.wanted, now) && one.isOptional !== true) skipped.push({ ...one, why: "changed" });
     }
     invariant(left.length < keys.length, "a failed comparison shows a changed key");
     return left;
@@ -109,7 +118,7 @@ function adviceFor(error: unknown, command: string, [first, second]: readonly Ke
  */
 export async function applyPlan(
   client: Client,
-  { transactions }: KeyPlan,
+  { transactions, rules }: KeyPlan,
   command: "undo" | "import",
   { signal, onProgress }: ReadOptions = {},
 ): Promise<Applied> {
@@ -117,9 +126,11 @@ export async function applyPlan(
   const again = `Run the ${command} again. It shows what is left to do.`;
   for (const [done, keys] of transactions.entries()) {
     const stopped = `the ${command} has stopped after ${done} of ${transactions.length} transactions`;
+    const { pauseMs = 0, absentKey } = rules?.[done] ?? {};
+    if (pauseMs > 0) await new Promise<void>((resolve) => client.time.after(pauseMs, resolve));
     if (signal?.aborted === true) throw new StoppedError(`${stopped}: it was interrupted`, again, applied);
     try {
-      for (let left = keys; left.length > 0;) left = await attempt(client, left, applied);
+      for (let left = keys; left.length > 0;) left = await attempt(client, left, absentKey, applied);
     } catch (error) {
       const isUnknown = isOutcomeUnknown(error) && !isTooLarge(error);
       const advice = [adviceFor(error, command, keys), isUnknown ? again : undefined].filter(Boolean).join("\n");

@@ -18,6 +18,12 @@ export {
   lacksSlash,
   planImport,
 } from "./import.ts";
+export { markedNamespaceOf } from "./kubernetes/deletions.ts";
+export { defaultRoot, isNamespaceName } from "./kubernetes/key-shapes.ts";
+export { type NamespacePlan, NoDeletionError, planNamespaceUndo } from "./kubernetes/namespace-undo.ts";
+export { isEncryptedObject, objectOf } from "./kubernetes/objects.ts";
+export { findRoot, NamespaceGrouping } from "./kubernetes/root.ts";
+export { clusterPast, copyOfVersion, type KeyPast, type PastVersion, type ReplayRequest } from "./past.ts";
 export { Mirror } from "./mirror/mirror.ts";
 export type { KeyPlan, Skipped } from "./plan.ts";
 export { changesOf, importLines, planLines, planSummary, skipLine } from "./preview.ts";
@@ -39,11 +45,13 @@ export {
 } from "./ranges.ts";
 export { type Burst, burstsOf, type Deletion } from "./undo/bursts.ts";
 export { keysDeletedAfter, lastDeletions } from "./undo/last-deletions.ts";
+export { deletionsIn } from "./undo/replayed-deletions.ts";
 export { readableRanges } from "./readable-ranges.ts";
-export { planRevert, type RevertPlan } from "./undo/revert.ts";
+export { planRevert, planRevertFrom, type RevertPlan } from "./undo/revert.ts";
 export { parseRevisionSpans, revisionSpansText } from "./undo/revision-spans.ts";
 export type { Selection } from "./undo/selection.ts";
 export { planUndo } from "./undo/undo.ts";
-export { historyOf, type KeyHistory, previousValuesOf } from "./history/versions.ts";
+export { NewestVersions } from "./history/newest-versions.ts";
+export { historyBytesMax, historyOf, type KeyHistory, previousValuesOf } from "./history/versions.ts";
 export { type ScanCost, scanCostOf } from "./scan-cost.ts";
 export { ValueChanges } from "./value-changes.ts";

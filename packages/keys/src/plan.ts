@@ -7,6 +7,8 @@ export interface KeyDifference {
   readonly key: Uint8Array;
   readonly wanted: KeyValue | undefined;
   readonly now: KeyValue | undefined;
+  /** If this key cannot be written, it is left out in silence. */
+  readonly isOptional?: boolean;
 }
 
 export interface Skipped extends KeyDifference {
@@ -18,8 +20,28 @@ export interface Skipped extends KeyDifference {
    * - `changedAgain`: a later revision, which is not to be taken back, has changed it.
    * - `hasLease`: it belongs to a running program.
    * - `isLock`: without this key, a lock would get a second holder.
+   * - `isMarked`: Kubernetes had marked this object for deletion.
+   * - `inMarkedNamespace`: Kubernetes had marked its namespace for deletion.
+   * - `addressTaken`: another Service of Kubernetes has its address.
    */
-  readonly why: "leaseEnded" | "createdAgain" | "changed" | "mayBeDeleted" | "changedAgain" | "hasLease" | "isLock";
+  readonly why:
+    | "leaseEnded"
+    | "createdAgain"
+    | "changed"
+    | "mayBeDeleted"
+    | "changedAgain"
+    | "hasLease"
+    | "isLock"
+    | "isMarked"
+    | "inMarkedNamespace"
+    | "addressTaken";
+}
+
+export interface TransactionRule {
+  /** The time to wait before the transaction. */
+  readonly pauseMs: number;
+  /** If a client has created this key, the plan stops. */
+  readonly absentKey: Uint8Array | undefined;
 }
 
 export interface KeyPlan {
@@ -28,6 +50,8 @@ export interface KeyPlan {
   /** The revision of `now` in the differences. */
   readonly basis: number;
   readonly transactions: readonly (readonly KeyDifference[])[];
+  /** One for each transaction. */
+  readonly rules?: readonly TransactionRule[];
   readonly skipped: readonly Skipped[];
 }
 

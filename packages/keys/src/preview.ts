@@ -25,6 +25,9 @@ export function skipLine({ key, wanted, now, why }: Skipped): string {
         : `it has changed again since, last at revision ${now.modRevision}`,
     hasLease: "it has a lease",
     isLock: "it has a lease, and belongs to a lock or an election",
+    isMarked: "that value has Kubernetes' deletion mark",
+    inMarkedNamespace: "Kubernetes was deleting its namespace at that time",
+    addressTaken: "another Service has got its cluster IP or its node port",
   };
   return `skip   ${goQuoteBytes(key)}: ${reasons[why]}`;
 }

@@ -142,7 +142,7 @@ export interface ReadOptions {
 /** Yields the keys of a range at one revision, in order. The pages adapt to the size of the values. */
 export async function* readKeys(
   client: Client,
-  range: RequestRange,
+  range: RequestRange & { readonly keysOnly?: boolean },
   revision: number,
   { signal, onProgress, timeoutMs }: ReadOptions & Pick<RequestOptions, "timeoutMs"> = {},
 ): AsyncGenerator<KeyValue, void> {
@@ -163,6 +163,15 @@ export async function* readKeys(
     done += page.length;
     yield* page;
   }
+}
+
+/** Like `readKeys`, without the values. */
+export async function* readKeyNames(
+  client: Client,
+  range: RequestRange,
+  revision: number,
+): AsyncGenerator<Uint8Array, void> {
+  for await (const { key } of readKeys(client, { ...range, keysOnly: true }, revision)) yield key;
 }
 
 /** Like `readKeys`, for several ranges. */

@@ -1,6 +1,7 @@
 export { generateIdentity, identityToRecipient } from "age-encryption";
 export { Retention } from "../agent/retention.ts";
 export { StoreError } from "../errors.ts";
-export { liveKeys, withDatabase } from "../format/database.ts";
+export { keyBucket, liveKeys, withDatabase } from "../format/database.ts";
+export { encodeChanges } from "../format/events.ts";
 export { timelineName, noMark, pathOf } from "../format/names.ts";
 export { namesIn } from "../stores/store.ts";

@@ -1,7 +1,7 @@
 import { decodeKeyValue, encodeKeyValue, type KeyValue } from "@quorate/api";
 import { compareBytes, copyBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { type RequestRange, readHead, type Selection } from "@quorate/keys";
+import { type ClusterHead, type RequestRange, readHead, type Selection } from "@quorate/keys";
 import { BackupError } from "../errors.ts";
 import { compactedAt, liveKeys, rowsAfter, withDatabase } from "../format/database.ts";
 import { isBehindCluster, waitForAgent, type AgentWait } from "../restore/catching-up.ts";
@@ -12,12 +12,49 @@ import type { RestoreRequest } from "../restore/point.ts";
 import { digestOf, type Timeline } from "../format/names.ts";
 import { rebuild, type Rebuilt } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
+import { BackupPast } from "../search/backup-past.ts";
 import type { BackupTarget } from "../target.ts";
 
 export interface BackupKeys extends Rebuilt, Pick<Selection, "isInBackup"> {
   readonly keys: readonly KeyValue[];
   /** The cluster has skipped the revisions up to this one when it left the timeline, so they hide no deletion. Or 0. */
   readonly jumpedTo: number;
+}
+
+async function timelineOfCluster(
+  target: BackupTarget,
+  timelines: readonly Timeline[],
+  request: RestoreRequest,
+  clusterId: string,
+  work: AgentWait,
+): Promise<Timeline> {
+  const timeline = await chooseSafely(target, timelines, request, work);
+  if (request.timeline !== undefined || timelines.some((one) => one.clusterId === clusterId)) return timeline;
+  throw new BackupError(
+    `${target.store.name} has the backup of cluster ${timeline.clusterId}, but the endpoints belong to cluster ${clusterId}`,
+    `To take the keys of that cluster, add --history ${timeline.name}.`,
+  );
+}
+
+/** Opens the backup of a cluster, after its agent has had the time to save the newest writes. @throws BackupError */
+export async function pastInBackup(
+  head: ClusterHead,
+  target: BackupTarget,
+  timeline: string | undefined,
+  work: AgentWait,
+): Promise<BackupPast> {
+  const timelines = await waitForAgent(
+    target,
+    (newest) => timeline !== undefined || !isBehindCluster(newest, head),
+    work,
+  );
+  const chosen = await timelineOfCluster(target, timelines, { timeline }, head.clusterId, work);
+  const past = new BackupPast(target, chosen, work);
+  if (isBehindCluster(chosen, head) && timeline === undefined)
+    past.warnings.add(
+      `the backup ends with revision ${past.last}, but the cluster is at ${head.revision}, so check its agent`,
+    );
+  return past;
 }
 
 /** Returns the keys of some ranges in a backup of the client's cluster, in order. @throws BackupError */
@@ -33,13 +70,7 @@ export async function keysInBackup(
   const hasTime = (newest: Timeline): boolean =>
     atMs === undefined || !isBehindCluster(newest, head) || newest.segments.some(({ lastMs }) => lastMs > atMs);
   const timelines = await waitForAgent(target, hasTime, work);
-  const timeline = await chooseSafely(target, timelines, request, work);
-  if (request.timeline === undefined && !timelines.some((one) => one.clusterId === clusterId)) {
-    throw new BackupError(
-      `${target.store.name} has the backup of cluster ${timeline.clusterId}, but the endpoints belong to cluster ${clusterId}`,
-      `To take the keys of that cluster, add --history ${timeline.name}.`,
-    );
-  }
+  const timeline = await timelineOfCluster(target, timelines, request, clusterId, work);
   const retained = retainedTimelines(timelines).find(({ name }) => name === timeline.name);
   // The command may come from a log line that is older than the last loss. It would take new writes for old ones.
   if (retained !== undefined && timeline !== timelines.at(-2) && (request.lostAfter ?? 0) > retained.shared)

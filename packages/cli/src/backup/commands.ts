@@ -53,10 +53,12 @@ const commands: readonly CtlCommand[] = [
   },
   {
     path: ["undo"],
-    usage: "--revisions <list> | (--prefix <prefix> | <key>) (--to-revision <revision> | --to-time <time>)",
+    usage:
+      "--revisions <list> | --namespace <name> | (--prefix <prefix> | <key>) (--to-revision <revision> | --to-time <time>)",
     help: "Takes revisions back, or brings keys to an earlier state; shows the difference, and asks first",
     options: [
       { ...exact("revisions", "Take back only what these revisions changed, as in 98,100-103"), kind: "list" },
+      string("namespace", "Bring back this deleted namespace of Kubernetes"),
       { ...exact("prefix", "The keys that begin with this text; can be repeated"), kind: "list" },
       bool("all-keys", "false", "All keys of the cluster"),
       bool("deleted-only", "false", "Only put back keys that do not exist now; never delete or overwrite"),

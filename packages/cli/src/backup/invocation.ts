@@ -1,8 +1,13 @@
 /** What the commands for continuous backups share: their flags, targets and errors. */
 import {
   BackupError,
+  type BackupHistory,
+  type BackupHistoryRequest,
+  type BackupPast,
+  historyInBackup,
   openTarget,
   parseTime,
+  pastInBackup,
   type Rebuilt,
   type BackupTarget,
   timeText,
@@ -10,6 +15,8 @@ import {
   type LongTask,
 } from "@quorate/backup";
 import { CorruptError, errorText, escapeControls } from "@quorate/base";
+import type { Client } from "@quorate/client";
+import { readHead } from "@quorate/keys";
 import { decodeText } from "@quorate/platform";
 import { badArgs, type FlagContext, givenRevision, givenText, throwWithAdvice, withWork } from "../invocation.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
@@ -58,6 +65,36 @@ export function withTarget<Result>(
   const identities = identitiesOf(c);
   return withWork(c.io, async (work) =>
     use(await openTarget(name, c.io.variables, { identities, signal: work.signal }), work),
+  );
+}
+
+/** Opens the backup in `--from`, and prints afterwards what it lacks. @param key one that the user may read. */
+export async function withBackupPast<Result>(
+  c: FlagContext,
+  client: Client,
+  key: Uint8Array | undefined,
+  use: (past: BackupPast) => Promise<Result>,
+): Promise<Result> {
+  let past: BackupPast | undefined;
+  try {
+    return await withTarget(c, c.options.string("from"), async (target, work) => {
+      past = await pastInBackup(await readHead(client, work.signal, key), target, givenText(c, "history"), work);
+      return await use(past);
+    });
+  } finally {
+    for (const warning of past?.warnings ?? []) c.io.err(`Warning: ${escapeControls(warning)}.\n`);
+  }
+}
+
+/** For a command that does not handle the errors of backups. */
+export async function searchHistory(
+  c: FlagContext,
+  from: string,
+  request: Omit<BackupHistoryRequest, "timeline">,
+): Promise<BackupHistory> {
+  const timeline = givenText(c, "history");
+  return await withTarget(c, from, (target, work) => historyInBackup(target, { ...request, timeline }, work)).catch(
+    throwExplained,
   );
 }
 

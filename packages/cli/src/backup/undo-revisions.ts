@@ -7,6 +7,7 @@ import {
   type KeyPlan,
   parseRevisionSpans,
   planRevert,
+  planRevertFrom,
   readableRanges,
   type RequestRange,
   scanCostOf,
@@ -15,8 +16,9 @@ import type { Context } from "../ctl/context.ts";
 import { userOfOptions } from "../ctl/user-of-options.ts";
 import { badArgs } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
+import { withBackupPast } from "./invocation.ts";
 
-const otherForms = ["to-revision", "to-time", "from", "history", "identity", "lost-after", "deleted-only"];
+const otherForms = ["to-revision", "to-time", "lost-after", "deleted-only"];
 
 async function ownRanges(c: Context, client: Client): Promise<RequestRange[]> {
   const ranges = await readableRanges(client, userOfOptions(await c.callerOptions()));
@@ -36,15 +38,12 @@ export async function planOfRevisions(
   const spans = parseRevisionSpans(text);
   if (spans === undefined) throw badArgs(`--revisions must be a list such as 98,100-103, not ${jsonText(text)}`);
   const ranges = named ?? (await ownRanges(c, client));
+  const request = { ranges, spans, txnOpsMax: c.options.number("max-txn-ops") };
+  if (c.options.given("from"))
+    return await withBackupPast(c, client, ranges[0]?.key, (past) => planRevertFrom(client, past, past.last, request));
   const cost = await scanCostOf(client, ranges[0]?.key);
   try {
-    const plan = await planRevert(client, {
-      ranges,
-      spans,
-      cost,
-      silenceMs: c.timeoutMs,
-      txnOpsMax: c.options.number("max-txn-ops"),
-    });
+    const plan = await planRevert(client, { ...request, cost, silenceMs: c.timeoutMs });
     if (plan.doubt !== undefined) c.io.err(`Warning: ${plan.doubt}\n`);
     return plan;
   } catch (error) {
@@ -53,7 +52,7 @@ export async function planOfRevisions(
     throw new CommandError(
       Exit.error,
       `the cluster has compacted the values from before revision ${first}`,
-      `Nothing was changed. With a continuous backup, name the keys, and replace --revisions with \`--to-revision ${Math.max(1, first - 1)} --from TARGET\`. That also takes back all later changes of these keys.`,
+      "Nothing was changed. Add --from with the target of `quoratectl backup run`.",
     );
   }
 }

@@ -2,7 +2,6 @@
 import { keysInBackup } from "@quorate/backup";
 import { escapeControls } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { findAuthors } from "@quorate/doctor";
 import {
   allKeys,
   type Applied,
@@ -10,16 +9,14 @@ import {
   isCompactedError,
   type RequestRange,
   keysDeletedAfter,
-  lastDeletions,
   type KeyPlan,
+  markedNamespaceOf,
   planLines,
   planSummary,
   planUndo,
   rangesOfPrefixes,
   keyWord,
   rangesAround,
-  readKey,
-  type ScanCost,
   type Selection,
   skipLine,
   type Skipped,
@@ -30,6 +27,7 @@ import { confirm } from "../confirm.ts";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import {
+  givenBackup,
   badArgs,
   expectArguments,
   writeOutOf,
@@ -43,13 +41,9 @@ import { clusterLine, printAll } from "../keys/output.ts";
 import { noteScan, scanCostFor } from "../keys/scanning.ts";
 import { stoppedAdvice, undoCommand } from "../keys/way-back.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
+import { namespaceLines, planOfNamespace } from "./undo-namespace.ts";
 import { planOfRevisions } from "./undo-revisions.ts";
-import { suggestionLines } from "./undo-suggestions.ts";
-
-const historyAdvice = "`quoratectl history KEY` lists the revisions of a key, and --revisions takes some back.";
-
-const unconfirmedText = ({ silenceMs }: ScanCost): string =>
-  `The search may be incomplete: the member has not confirmed its end within ${silenceMs / 1000} s (--command-timeout).`;
+import { unconfirmedText, withoutRevision } from "./undo-search.ts";
 
 function rangesOf({ options, args }: Context): RequestRange[] {
   const isPrefix = options.given("prefix");
@@ -67,31 +61,8 @@ function rangesOf({ options, args }: Context): RequestRange[] {
   return isPrefix ? rangesOfPrefixes(keys) : keys.map((key) => ({ key }));
 }
 
-/** Returns the error for a missing revision. It lists recent deletions, because `del` does not print its revision. */
-async function withoutRevision(c: Context, client: Client, message: string): Promise<CommandError> {
-  const ranges = rangesOf(c);
-  const [{ key, rangeEnd } = allKeys] = ranges;
-  const cost = await scanCostFor(c, client, key);
-  if (cost.warning !== undefined && rangeEnd === undefined && (await readKey(client, key, 0)) !== undefined)
-    return badArgs(message, historyAdvice);
-  noteScan(c, cost);
-  const { deletions, first, isComplete } = await lastDeletions(client, ranges, cost.silenceMs);
-  const revisions = deletions.map(({ begun }) => begun);
-  const lines = suggestionLines(deletions, await findAuthors(client, await c.callerOptions(), revisions));
-  if (lines.length > 0) {
-    lines.unshift("The largest recent deletions there:");
-    lines.push("Some may be the normal work of programs. Repeat the command with the flags below the mistake.");
-  } else if (isComplete) {
-    lines.push(`No deletion was found there from revision ${first} on.`);
-  }
-  if (!isComplete) lines.push(unconfirmedText(cost));
-  if (deletions.length === 0) lines.push(historyAdvice);
-  return badArgs(message, lines.join("\n"));
-}
-
-async function planOf(c: Context, client: Client): Promise<KeyPlan> {
+async function planOf(c: Context, client: Client, from: string | undefined): Promise<KeyPlan> {
   const { options, args } = c;
-  if (options.number("max-txn-ops") === 0) throw badArgs("--max-txn-ops must be at least 1");
   if (options.given("revisions")) {
     const namesKeys = args.length > 0 || options.given("prefix") || options.bool("all-keys");
     // Otherwise `--revisions 98 99` would look at the key 99, and report success.
@@ -104,7 +75,6 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
   }
   const ranges = rangesOf(c);
   const request = restoreRequestOf(c);
-  const from = givenText(c, "from");
   const lostAfter = givenRevision(c, "lost-after");
   const settings = {
     ranges,
@@ -112,13 +82,10 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
     isDeletedOnly: c.options.bool("deleted-only"),
     txnOpsMax: c.options.number("max-txn-ops"),
   };
-  const unused =
-    from === undefined ? ["history", "identity", "lost-after"].find((name) => c.options.given(name)) : undefined;
-  if (unused !== undefined) throw badArgs(`--${unused} needs --from`);
   if (lostAfter !== undefined && request.timeline === undefined)
     throw badArgs("--lost-after needs --history", "`quoratectl backup list` prints the whole command.");
   if (request.revision === undefined && request.atMs === undefined && lostAfter === undefined)
-    throw await withoutRevision(c, client, "undo needs --revisions, --to-revision or --to-time");
+    throw await withoutRevision(c, client, ranges, "undo needs --revisions, --to-revision or --to-time");
   if (from !== undefined) {
     const found = await withTarget(c, from, (target, work) =>
       keysInBackup(client, target, { ...request, ranges, lostAfter }, work),
@@ -149,6 +116,7 @@ async function planOf(c: Context, client: Client): Promise<KeyPlan> {
     throw await withoutRevision(
       c,
       client,
+      ranges,
       "--to-time needs --from, because only a backup knows the times of revisions",
     );
   return await planUndo(client, { ...settings, past: request.revision }).catch((error: unknown) => {
@@ -178,9 +146,20 @@ function isLeft({ options }: Context, { why }: Skipped): boolean {
 
 function nothingText({ options }: Context, { skipped }: KeyPlan): string {
   const subject = `no ${skipped.length > 0 ? "other " : ""}key`;
+  if (options.given("namespace")) return "the namespace is back";
   if (options.given("revisions")) return `${subject} there still has a change of these revisions`;
   if (options.given("lost-after")) return `${subject} lacks a write`;
   return `${subject} ${options.bool("deleted-only") ? "of that state is missing" : "there differs from that state"}`;
+}
+
+function namespaceAdvice({ skipped }: KeyPlan): string[] {
+  const names = skipped.flatMap(
+    ({ wanted, why }) => (why === "isMarked" && wanted && markedNamespaceOf(wanted)?.name) || [],
+  );
+  return names.map(
+    (name) =>
+      `That state is too late for the namespace ${name}. \`quoratectl undo --namespace ${name}\` brings it back.`,
+  );
 }
 
 async function apply(c: Context, client: Client, plan: KeyPlan): Promise<Applied> {
@@ -194,9 +173,13 @@ async function apply(c: Context, client: Client, plan: KeyPlan): Promise<Applied
 
 export async function undo(c: Context): Promise<number> {
   writeOutOf(c);
+  if (c.options.number("max-txn-ops") === 0) throw badArgs("--max-txn-ops must be at least 1");
+  const from = givenBackup(c, "lost-after");
+  const name = givenText(c, "namespace");
   const client = await c.client();
-  const plan = await planOf(c, client);
-  await printAll(c.io, planLines(plan), "\n");
+  const ofNamespace = name === undefined ? undefined : await planOfNamespace(c, client, name);
+  const plan = ofNamespace ?? (await planOf(c, client, from));
+  await printAll(c.io, ofNamespace === undefined ? planLines(plan) : namespaceLines(ofNamespace), "\n");
   // Print the cluster after the keys, so that a long plan does not push this line off the screen.
   c.io.err(`${clusterLine(c, plan.clusterId)}\n`);
   let left = plan.skipped.filter((one) => isLeft(c, one)).length;
@@ -212,12 +195,10 @@ export async function undo(c: Context): Promise<number> {
       `${left === 0 ? "Undone." : "The other keys are undone."} The state before this undo is revision ${plan.basis}.\n`,
     );
     const back = undoCommand(c, scopeWords(c), revisions);
-    if (back !== undefined) c.io.out(`To go back: ${back}\n`);
+    // The controllers of Kubernetes change the objects at once, so that undo would skip many.
+    if (back !== undefined && name === undefined) c.io.out(`To go back: ${back}\n`);
   }
   if (left === 0) return Exit.success;
-  throw new CommandError(
-    Exit.incomplete,
-    `skipped ${keyCountText(left)}`,
-    "The lines with `skip` name them, and say why.",
-  );
+  const advice = ["The lines with `skip` name them, and say why.", ...namespaceAdvice(plan)];
+  throw new CommandError(Exit.incomplete, `skipped ${keyCountText(left)}`, advice.join("\n"));
 }

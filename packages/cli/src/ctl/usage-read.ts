@@ -2,6 +2,7 @@
 import { BackendLockedError } from "@quorate/backend";
 import { CorruptError, DiskError } from "@quorate/base";
 import { type DatabaseUsage, NoUsageError, type UsageQuery, usageOfCluster, usageOfFile } from "@quorate/doctor";
+import { KeysError } from "@quorate/keys";
 import { CommandError, Exit } from "../io.ts";
 import { withSeekable } from "../piped-database.ts";
 import { ProgressBar } from "../progress.ts";
@@ -23,6 +24,7 @@ function toUsageError(error: unknown, { aborted, reason }: AbortSignal): Error {
     );
   if (error instanceof BackendLockedError)
     return new CommandError(Exit.error, "a running member uses this file", "Ask the member with `quoratectl usage`.");
+  if (error instanceof KeysError) return new CommandError(Exit.error, error.message, error.advice);
   if (error instanceof NoUsageError || error instanceof CorruptError)
     return new CommandError(Exit.error, error.message);
   return error instanceof DiskError ? error : toCommandError(error);

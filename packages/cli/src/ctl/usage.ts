@@ -1,8 +1,9 @@
 /** The command usage. It loads the database engine only when it runs. */
+import { textOfBytes } from "@quorate/base";
 import { textToBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
 import type { CtlCommand } from "./command.ts";
-import { exact } from "./options.ts";
+import { bool, exact } from "./options.ts";
 
 export const usageCommand: CtlCommand = {
   path: ["usage"],
@@ -11,6 +12,7 @@ export const usageCommand: CtlCommand = {
   options: [
     exact("prefix", "Count only the keys with this prefix"),
     exact("separator", "The character that ends a prefix", "/"),
+    bool("by-namespace", "false", "One row for each namespace of Kubernetes"),
   ],
   async run(c) {
     const [file, ...rest] = c.args;
@@ -18,6 +20,9 @@ export const usageCommand: CtlCommand = {
     const [separator, ...more] = textToBytes(c.options.string("separator"));
     if (separator === undefined || more.length > 0)
       throw new CommandError(Exit.badArgs, "--separator must be one byte, such as / or :");
+    const isByNamespace = c.options.bool("by-namespace");
+    if (isByNamespace && c.options.given("separator"))
+      throw new CommandError(Exit.badArgs, "--by-namespace and --separator exclude each other");
     const [{ usagePrinter }, { readUsage }] = await Promise.all([
       import("../print/usage.ts"),
       import("./usage-read.ts"),
@@ -25,9 +30,11 @@ export const usageCommand: CtlCommand = {
     const print = usagePrinter(c.options.string("write-out"), c.options.bool("hex"));
     // A large database takes longer than the default timeout.
     const timeoutMs = c.options.given("command-timeout") ? c.timeoutMs : undefined;
-    c.io.out(
-      print(await readUsage(c, { file, timeoutMs, prefix: textToBytes(c.options.string("prefix")), separator })),
-    );
+    const prefix = textToBytes(c.options.string("prefix"));
+    const grouping = isByNamespace
+      ? new (await import("@quorate/keys")).NamespaceGrouping(textOfBytes(prefix))
+      : undefined;
+    c.io.out(print(await readUsage(c, { file, timeoutMs, prefix, separator, grouping })));
     return Exit.success;
   },
 };

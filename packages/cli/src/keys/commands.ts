@@ -1,4 +1,5 @@
 /** The commands ls, export, import, history, auth export and auth import. They load their code only when they run. */
+import { identityOption, timelineOption } from "../backup/flags.ts";
 import type { CtlCommand } from "../ctl/command.ts";
 import { bool, string } from "../ctl/options.ts";
 
@@ -43,6 +44,9 @@ const commands: readonly CtlCommand[] = [
       bool("deleted", "false", "Only deletions"),
       string("since", 'Only changes from this revision or time on, such as 98, "10m ago" or 14:05'),
       string("limit", "Only this many of the newest changes"),
+      string("from", "Search this target of backup run instead of the cluster"),
+      timelineOption,
+      identityOption,
     ],
     run: async (c) => (await import("./history.ts")).printHistory(c),
   },

@@ -66,20 +66,23 @@ test.each(["in one request", "one by one"])(
 );
 
 test(
-  "undo's suggestion for a namespace of Kubernetes also takes back its marks for deletion",
+  "undo's suggestion for an object of Kubernetes and its dependents also takes back the marks for deletion",
   withMember(async ({ net }) => {
     const { ctl, put, fill, count } = setUp(net);
     const marked = (phase) => JSON.stringify({ metadata: { deletionTimestamp: "now" }, phase });
-    await put("r/namespaces/shop", "active");
+    await put("r/example.com/apps/shop", "active");
     await fill("r/configmaps/shop/", 3);
-    await put("r/namespaces/shop", marked(1));
+    await put("r/example.com/apps/shop", marked(1));
     for (let at = 0; at < 3; at++) await ctl(`del r/configmaps/shop/${at}`);
     await put("r/later");
-    await put("r/namespaces/shop", marked(2));
-    await ctl("del r/namespaces/shop");
+    await put("r/example.com/apps/shop", marked(2));
+    await ctl("del r/example.com/apps/shop");
     expect((await ctl("undo --prefix r/", 128)).err).toMatch(/4 keys one by one.*\n +--revisions 6-9,11-12\n/);
     await ctl("undo --prefix r/ --revisions 6-9,11-12 --yes");
-    expect([await count("r/"), (await ctl("get r/namespaces/shop")).out]).toEqual(["5", "r/namespaces/shop\nactive\n"]);
+    expect([await count("r/"), (await ctl("get r/example.com/apps/shop")).out]).toEqual([
+      "5",
+      "r/example.com/apps/shop\nactive\n",
+    ]);
   }),
 );
 

@@ -1,99 +1,33 @@
-import { escapeControls, leaseHex, plural } from "@quorate/base";
-import type { Client } from "@quorate/client";
-import { type Authorship, findAuthors } from "@quorate/doctor";
-import {
-  historyOf,
-  isBinary,
-  type KeyHistory,
-  keyText,
-  keyWord,
-  previousValuesOf,
-  ValueChanges,
-  rangeOfPrefix,
-  readHead,
-  valueText,
-} from "@quorate/keys";
+/** The command `history`. */
+import { escapeControls } from "@quorate/base";
+import { findAuthors } from "@quorate/doctor";
+import { historyOf, type KeyHistory, keyWord, rangeOfPrefix, readHead, type RequestRange } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import { sameClusterCommand } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";
-import { badArgs, expectArguments, givenRevision, givenText } from "../invocation.ts";
+import { givenBackup, badArgs, expectArguments, givenRevision, givenText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
-import { columnLines } from "../print/table.ts";
-import { authorTimeText, base64Of, jsonWithList, printAll, wantsJson, withProgress } from "./output.ts";
+import { type RevisionAuthors, historyJson, noteLines, type Origins, tableLines } from "./history-text.ts";
+import { printAll, wantsJson, withProgress } from "./output.ts";
 import { noteScan, scanCostFor } from "./scanning.ts";
 import { firstRevisionSince } from "./since.ts";
 
-type Authors = ReadonlyMap<number, Authorship>;
-
-/** The difference of two binary values, such as ciphertext, tells nothing, and takes long to compute. */
-const unlessBinary = (value: Uint8Array | undefined): Uint8Array | undefined =>
-  value === undefined || isBinary(value) ? undefined : value;
-
-const valueCell = (value: Uint8Array): string =>
-  isBinary(value) ? `(binary, ${value.length} ${plural(value.length, "byte")})` : valueText(value);
-
-function* tableLines({ versions }: KeyHistory, authors: Authors, showsKeys: boolean): Generator<string, void> {
-  const rows = versions.map(({ type, kv }) => {
-    const author = authors.get(kv.modRevision);
-    return [
-      String(kv.modRevision),
-      ...(author?.isKnown === true
-        ? [authorTimeText(author.timeMs), escapeControls(author.by)]
-        : ["unknown", "unknown"]),
-      type,
-      ...(showsKeys ? [keyText(kv.key)] : []),
-      type === "put" ? valueCell(kv.value) : "",
-    ];
-  });
-  const [head = "", ...lines] = columnLines([
-    ["REVISION", "TIME", "BY", "CHANGE", ...(showsKeys ? ["KEY"] : []), "VALUE"],
-    ...rows,
-  ]);
-  yield head;
-  const previous = previousValuesOf(versions);
-  const values = new ValueChanges();
-  for (const [at, line] of lines.entries()) {
-    yield line;
-    yield* values.linesOf(unlessBinary(previous[at]), unlessBinary(versions[at]?.kv.value));
-  }
+interface Query {
+  readonly range: RequestRange;
+  readonly isDeletedOnly: boolean;
+  readonly limit: number | undefined;
+  readonly sinceRevision: number;
+  readonly sinceMs: number | undefined;
 }
 
-/** Yields one line for each reason why authors are unknown. */
-function* reasonLines(authors: Authors): Generator<string, void> {
-  const revisions = new Map<string, number[]>();
-  for (const [revision, author] of authors) {
-    if (author.isKnown) continue;
-    revisions.getOrInsert(author.reason, []).push(revision);
-  }
-  for (const [reason, all] of revisions) {
-    all.sort((a, b) => a - b);
-    const which = all.length === 1 ? `revision ${all[0]}` : `${all.length} revisions from ${all[0]} to ${all.at(-1)}`;
-    yield `Unknown for ${which}: ${escapeControls(reason)}.`;
-  }
-}
-
-function historyJson(history: KeyHistory, authors: Authors): Iterable<string> {
-  const { versions, ...fields } = history;
-  return jsonWithList(fields, "versions", versions, ({ type, kv }) => {
-    const author = authors.get(kv.modRevision);
-    return {
-      revision: kv.modRevision,
-      change: type,
-      key: base64Of(kv.key),
-      value: type === "put" ? base64Of(kv.value) : undefined,
-      lease: kv.lease === 0n ? undefined : leaseHex(kv.lease),
-      ...(author?.isKnown === true
-        ? {
-            time: authorTimeText(author.timeMs),
-            by: author.by,
-            user: author.user,
-            certificate: author.certificate,
-            address: author.address,
-            member: author.member,
-          }
-        : { time: null, by: null, unknownReason: author?.reason }),
-    };
-  });
+interface Found {
+  readonly history: KeyHistory;
+  readonly origins: Origins;
+  /** Says where the history begins, if that is after the start that the user has asked for. */
+  readonly start: string | undefined;
+  readonly notes: readonly string[];
+  /** What to throw if the history is not complete. */
+  readonly incomplete: CommandError;
 }
 
 /** Returns a `history` command that forces a scan. It uses --prefix, because a prefix is always scanned. */
@@ -104,14 +38,80 @@ function scanCommand({ options, io }: Context, key: Uint8Array): string {
   );
 }
 
-/** Returns the first revision that `--since` selects. @param key one that the user may read. */
-async function sinceRevision(c: Context, client: Client, key: Uint8Array): Promise<number> {
+async function sinceOf(c: Context): Promise<Pick<Query, "sinceRevision" | "sinceMs">> {
   const text = givenText(c, "since");
-  if (text === undefined || /^\d+$/.test(text)) return givenRevision(c, "since") ?? 1;
-  const timeMs = (await import("../backup/invocation.ts")).timeOfFlag("since", text);
-  const options = await c.callerOptions();
-  const { revision } = await readHead(client, undefined, key);
-  return await firstRevisionSince(timeMs, revision, (revisions) => findAuthors(client, options, revisions));
+  if (text === undefined || /^\d+$/.test(text))
+    return { sinceRevision: givenRevision(c, "since") ?? 1, sinceMs: undefined };
+  return { sinceRevision: 1, sinceMs: (await import("../backup/invocation.ts")).timeOfFlag("since", text) };
+}
+
+async function searchCluster(
+  c: Context,
+  { range, isDeletedOnly, limit, sinceRevision, sinceMs }: Query,
+): Promise<Found> {
+  const client = await c.client();
+  const authorsOf = async (revisions: Iterable<number>): Promise<RevisionAuthors> =>
+    await findAuthors(client, await c.callerOptions(), revisions);
+  const since =
+    sinceMs === undefined
+      ? sinceRevision
+      : await firstRevisionSince(sinceMs, (await readHead(client, undefined, range.key)).revision, authorsOf);
+  const cost = await scanCostFor(c, client, range.key);
+  const { silenceMs, warning } = cost;
+  const confirmScan = (): boolean => {
+    noteScan(c, cost);
+    return true;
+  };
+  const history = await withProgress(c.io, "Searching revisions:", (progress) =>
+    historyOf(client, range, {
+      ...progress,
+      silenceMs,
+      since,
+      isDeletedOnly,
+      countsOmitted: wantsJson(c),
+      ...(limit !== undefined && { versionsMax: limit }),
+      ...(warning !== undefined && { confirmScan }),
+    }),
+  );
+  const { versions, compactRevision, unsearchedBefore } = history;
+  const revisions = new Set(versions.map(({ kv }) => kv.modRevision));
+  const unsearched = [
+    `The key was created at revision ${unsearchedBefore}. Versions before an earlier deletion are left out.`,
+    `${warning} To scan for them anyway: ${scanCommand(c, range.key)}`,
+  ];
+  return {
+    history,
+    origins: { authors: revisions.size === 0 ? new Map() : await authorsOf(revisions) },
+    start: compactRevision > since ? `Changes before revision ${compactRevision} are compacted.` : undefined,
+    notes: unsearchedBefore === undefined ? [] : unsearched,
+    incomplete: new CommandError(
+      Exit.incomplete,
+      `the search did not end: the member sent nothing for ${silenceMs / 1000} s`,
+      "The newest changes may be missing. Repeat with a longer --command-timeout. etcd before 3.4.25 and 3.5.8 cannot confirm that there is no change.",
+    ),
+  };
+}
+
+async function searchBackup(
+  c: Context,
+  from: string,
+  { limit, sinceRevision, sinceMs, ...query }: Query,
+): Promise<Found> {
+  const { searchHistory } = await import("../backup/invocation.ts");
+  const request = { ...query, since: sinceRevision, sinceMs: sinceMs ?? 0, versionsMax: limit ?? Infinity };
+  const { history, times, warnings, otherTimelines } = await searchHistory(c, from, request);
+  const { compactRevision } = history;
+  return {
+    history,
+    origins: { times },
+    start: compactRevision > sinceRevision ? `The backup begins at revision ${compactRevision}.` : undefined,
+    notes: otherTimelines.length === 0 ? [] : [`--history searches another timeline: ${otherTimelines.join(", ")}.`],
+    incomplete: new CommandError(
+      Exit.incomplete,
+      "some changes may be missing",
+      warnings.map(escapeControls).join("\n"),
+    ),
+  };
 }
 
 export async function printHistory(c: Context): Promise<number> {
@@ -122,56 +122,33 @@ export async function printHistory(c: Context): Promise<number> {
   const isJson = wantsJson(c);
   const isDeletedOnly = c.options.bool("deleted");
   const limit = givenRevision(c, "limit");
-  const client = await c.client();
-  const range = isPrefix ? rangeOfPrefix(key) : { key };
-  const since = await sinceRevision(c, client, range.key);
-  const cost = await scanCostFor(c, client, range.key);
-  const { silenceMs, warning } = cost;
-  const confirmScan = (): boolean => {
-    noteScan(c, cost);
-    return true;
-  };
-  const history = await withProgress(io, "Searching revisions:", (progress) =>
-    historyOf(client, range, {
-      ...progress,
-      silenceMs,
-      since,
-      isDeletedOnly,
-      countsOmitted: isJson,
-      ...(limit !== undefined && { versionsMax: limit }),
-      ...(warning !== undefined && { confirmScan }),
-    }),
-  );
-  const { versions, compactRevision, isComplete, omitted, isOmittedExact, unsearchedBefore } = history;
-  const revisions = new Set(versions.map(({ kv }) => kv.modRevision));
-  const authors: Authors =
-    revisions.size === 0 ? new Map() : await findAuthors(client, await c.callerOptions(), revisions);
-  if (isJson) await printAll(io, historyJson(history, authors));
+  const from = givenBackup(c);
+  const query = { range: isPrefix ? rangeOfPrefix(key) : { key }, isDeletedOnly, limit, ...(await sinceOf(c)) };
+  const { history, origins, start, notes, incomplete } = await (from === undefined
+    ? searchCluster(c, query)
+    : searchBackup(c, from, query));
+  const { versions, isComplete, omitted, isOmittedExact } = history;
+  if (isJson) await printAll(io, historyJson(history, origins));
   else {
-    if (versions.length > 0) await printAll(io, tableLines(history, authors, isPrefix), "\n");
+    if (versions.length > 0) await printAll(io, tableLines(history, origins, isPrefix), "\n");
     else if (isComplete)
       io.out(
         `No ${isDeletedOnly ? "deletion" : "change"} was found.${isPrefix || key.at(-1) !== 0x2f ? "" : " For a folder, add --prefix."}\n`,
       );
-    if (compactRevision > since) io.out(`Changes before revision ${compactRevision} are compacted.\n`);
+    if (start !== undefined) io.out(`${start}\n`);
     await io.drained();
-    for (const line of reasonLines(authors)) io.err(`${line}\n`);
+    for (const line of noteLines(history, origins)) io.err(`${line}\n`);
   }
-  if (unsearchedBefore !== undefined) {
-    io.err(`The key was created at revision ${unsearchedBefore}. Versions before an earlier deletion are left out.\n`);
-    io.err(`${warning} To scan for them anyway: ${scanCommand(c, key)}\n`);
-  }
-  if (!isComplete) {
-    const problem = `the search did not end: the member sent nothing for ${silenceMs / 1000} s`;
-    const advice =
-      "The newest changes may be missing. Repeat with a longer --command-timeout. etcd before 3.4.25 and 3.5.8 cannot confirm that there is no change.";
-    throw new CommandError(Exit.incomplete, problem, advice);
-  }
+  for (const line of notes) io.err(`${line}\n`);
+  if (!isComplete) throw incomplete;
   if (omitted === 0 || versions.length === limit) return Exit.success;
   const problem = `left out the older changes (${isOmittedExact ? "" : "at least "}${omitted}), because the history is too large`;
+  const otherWay = isPrefix ? "Choose a narrower prefix" : "Read an older value with `quoratectl get --rev`";
   throw new CommandError(
     Exit.incomplete,
     problem,
-    `${isPrefix ? "Choose a narrower prefix" : "Read an older value with `quoratectl get --rev`"}, or stream the changes with \`quoratectl watch --rev\`.`,
+    from === undefined
+      ? `${otherWay}, or stream the changes with \`quoratectl watch --rev\`.`
+      : "Choose a narrower prefix, or add --deleted.",
   );
 }

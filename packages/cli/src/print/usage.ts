@@ -5,7 +5,7 @@ import { columns } from "./table.ts";
 
 const numberText = (count: number): string => count.toLocaleString("en-US");
 
-function usageText({ databaseBytes, total, prefixes, mostRevisions }: DatabaseUsage, isHex: boolean): string {
+function usageText({ databaseBytes, total, prefixes, groups, mostRevisions }: DatabaseUsage, isHex: boolean): string {
   const head = `The database takes ${sizeText(databaseBytes)}, including its free space.\n`;
   if (total.revisions === 0) return `${head}No keys were found.\n`;
   const rowOf = (amounts: Amounts, name: string): string[] => [
@@ -15,7 +15,9 @@ function usageText({ databaseBytes, total, prefixes, mostRevisions }: DatabaseUs
     sizeText(amounts.historyBytes),
     name,
   ];
-  const tree = prefixes.map((row) => rowOf(row, "  ".repeat(row.depth) + reportedKeyText(row.prefix, isHex)));
+  const tree =
+    groups?.map((row) => rowOf(row, reportedKeyText(btoa(row.name), false))) ??
+    prefixes.map((row) => rowOf(row, "  ".repeat(row.depth) + reportedKeyText(row.prefix, isHex)));
   const keys = mostRevisions.map(({ key, revisions, bytes }) => [
     numberText(revisions),
     sizeText(bytes),
@@ -23,7 +25,11 @@ function usageText({ databaseBytes, total, prefixes, mostRevisions }: DatabaseUs
   ]);
   return [
     head,
-    columns([["SHARE", "KEYS", "LIVE", "HISTORY", "PREFIX"], rowOf(total, "(total)"), ...tree]),
+    columns([
+      ["SHARE", "KEYS", "LIVE", "HISTORY", groups === undefined ? "PREFIX" : "NAMESPACE"],
+      rowOf(total, "(total)"),
+      ...tree,
+    ]),
     ...(tree.length > 0
       ? []
       : ["No longer prefix has 1 % of the bytes. --separator sets the character that ends a prefix.\n"]),

@@ -13,6 +13,15 @@ export interface UsageQuery {
   readonly prefix?: Uint8Array;
   /** The byte that ends a prefix. Default: a slash. */
   readonly separator?: number;
+  /** Counts the keys by groups, and not by prefixes. */
+  readonly grouping?: Grouping | undefined;
+}
+
+/** Keys have one character for each byte. */
+export interface Grouping {
+  /** Receives all keys before the first call of `groupOf`. */
+  see(key: string): void;
+  groupOf(key: string): string;
 }
 
 type Visitor = (key: Uint8Array, bytes: number, isDeletion: boolean) => void;
@@ -30,10 +39,11 @@ const noAmounts = (): Amounts => ({ keys: 0, revisions: 0, liveBytes: 0, history
 const nameOf = (key: Uint8Array, length = key.length): string =>
   Buffer.from(key.buffer, key.byteOffset, length).toString("latin1");
 
-function amountsOf(all: Map<string, Amounts>, name: string): Amounts {
-  let amounts = all.get(name);
-  if (amounts === undefined) all.set(name, (amounts = noAmounts()));
-  return amounts;
+const amountsOf = (all: Map<string, Amounts>, name: string): Amounts => all.getOrInsertComputed(name, noAmounts);
+
+function addTo(sum: Amounts, amounts: Amounts): Amounts {
+  for (const field of ["keys", "revisions", "liveBytes", "historyBytes"] as const) sum[field] += amounts[field];
+  return sum;
 }
 
 class PrefixSketch {
@@ -87,8 +97,7 @@ class Ranking {
 function treeOf(direct: Map<string, Amounts>, sketch: PrefixSketch): Pick<Usage, "total" | "prefixes"> {
   const sums = new Map<string, Amounts>();
   for (const [name, amounts] of direct) {
-    for (const sum of sketch.prefixesOf(name).map((prefix) => amountsOf(sums, prefix)))
-      for (const field of ["keys", "revisions", "liveBytes", "historyBytes"] as const) sum[field] += amounts[field];
+    for (const prefix of sketch.prefixesOf(name)) addTo(amountsOf(sums, prefix), amounts);
   }
   const total = amountsOf(sums, "");
   const large = [...sums]
@@ -106,9 +115,15 @@ function treeOf(direct: Map<string, Amounts>, sketch: PrefixSketch): Pick<Usage,
   return { total, prefixes: below("", 0) };
 }
 
+function groupsOf(direct: Map<string, Amounts>): Omit<Usage, "mostRevisions"> {
+  const groups = [...direct].map(([name, amounts]) => ({ name, ...amounts }));
+  groups.sort((a, b) => bytesIn(b) - bytesIn(a) || (a.name < b.name ? -1 : 1));
+  return { total: direct.values().reduce(addTo, noAmounts()), prefixes: [], groups };
+}
+
 /** @param keysPerPassMax each takes 30 bytes of memory. */
 export async function countUsage(allRows: Rows, query: UsageQuery, keysPerPassMax = 3_000_000): Promise<Usage> {
-  const { prefix = new Uint8Array(), separator = 0x2f } = query;
+  const { prefix = new Uint8Array(), separator = 0x2f, grouping } = query;
   const rows: Rows = (visit) =>
     allRows((key, bytes, isDeletion) => {
       if (prefix.every((byte, at) => key[at] === byte)) visit(key, bytes, isDeletion);
@@ -119,7 +134,8 @@ export async function countUsage(allRows: Rows, query: UsageQuery, keysPerPassMa
   await rows((key, bytes) => {
     all.rows += 1;
     all.bytes += bytes;
-    sketch.walk(key, bytes, 0);
+    if (grouping === undefined) sketch.walk(key, bytes, 0);
+    else grouping.see(nameOf(key));
   });
 
   const passes = Math.ceil(all.rows / keysPerPassMax);
@@ -135,7 +151,8 @@ export async function countUsage(allRows: Rows, query: UsageQuery, keysPerPassMa
       const before = table.liveBytes[slot] as number;
       const after = isDeletion ? 0 : bytes;
       table.liveBytes[slot] = after;
-      const amounts = amountsOf(direct, nameOf(key, sketch.walk(key, 0, shownShareMin * all.bytes)));
+      const name = grouping?.groupOf(nameOf(key)) ?? nameOf(key, sketch.walk(key, 0, shownShareMin * all.bytes));
+      const amounts = amountsOf(direct, name);
       amounts.keys += Math.sign(after) - Math.sign(before);
       amounts.revisions += 1;
       amounts.liveBytes += after - before;
@@ -143,5 +160,5 @@ export async function countUsage(allRows: Rows, query: UsageQuery, keysPerPassMa
       ranking.offer(key, table.revisions[slot] as number, table.bytes[slot] as number);
     });
   }
-  return { ...treeOf(direct, sketch), mostRevisions: ranking.keys };
+  return { ...(grouping === undefined ? treeOf(direct, sketch) : groupsOf(direct)), mostRevisions: ranking.keys };
 }

@@ -40,6 +40,23 @@ test.each<[string, Record<string, number>, UsageQuery, string[]]>([
   expect(prefixes.map(({ prefix, depth }) => " ".repeat(depth) + atob(prefix))).toEqual(tree);
 });
 
+test("usage by groups has a row for each group, however small, and their total", async () => {
+  const seen = [];
+  const grouping = { see: (key) => seen.push(key), groupOf: (key) => `${key.at(-1)} of ${seen.length}` };
+  const rows = [
+    ["a/x", 1],
+    ["a/y", 500],
+    ["b/y", 400],
+    ["b/y", -20],
+  ];
+  const { total, groups } = await count(rows, { grouping }, 2);
+  expect(total).toEqual(modelOf(rows));
+  expect(groups).toEqual([
+    { name: "y of 4", ...modelOf(rows.slice(1)) },
+    { name: "x of 4", ...modelOf(rows.slice(0, 1)) },
+  ]);
+});
+
 test("usage equals a naive count, in one pass and in many", async () => {
   const anyKey = fc.string({ unit: fc.constantFrom("a", "\xff", "/"), minLength: 1, maxLength: 4 });
   const anyRows = fc.array(fc.tuple(anyKey, fc.constantFrom(-20, 30, 500)), { maxLength: 200, size: "max" });

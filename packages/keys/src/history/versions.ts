@@ -53,7 +53,7 @@ export interface HistoryOptions extends ReadOptions {
 
 /** Each version that is read backwards costs one request. */
 const backwardVersionsMax = 10_000;
-const historyBytesMax = 256 * 2 ** 20;
+export const historyBytesMax: number = 256 * 2 ** 20;
 
 type Found = Omit<KeyHistory, "revision">;
 

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { burstsOf } from "./bursts.ts";
-import { isMarkedForDeletion } from "./kubernetes.ts";
 
 const one = (deleted: number, more = {}) => ({
   key: "a/b",
@@ -48,15 +47,4 @@ test.each([
       .map((burst) => `${burst.deletions[0].begun}:${burst.deletions.length}`)
       .join(" "),
   ).toBe(expected);
-});
-
-test.each([
-  ["k8s\0\x0a\x01x\x12\x07\x0a\x05\x0a\x01n\x4a\0", true],
-  ["k8s\0\x0a\x01x\x12\x07\x0a\x03\x0a\x01n\x4a\0", false],
-  ["k8s\0\x12\x7f", false],
-  ['{"metadata":{"deletionTimestamp":"2026-01-01T00:00:00Z"}}', true],
-  ['{"spec":{"deletionTimestamp":"x"}}', false],
-  ['a "deletionTimestamp"', false],
-])("the value %j has Kubernetes' mark for deletion: %s", (value, expected) => {
-  expect(isMarkedForDeletion(Buffer.from(value, "latin1"))).toBe(expected);
 });

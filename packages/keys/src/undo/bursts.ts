@@ -4,6 +4,7 @@
  * A request that has deleted several keys is a group by itself. Single deletions join if their keys look alike, have the
  * same author, and are near each other. etcd knows no times, so nearness is counted in revisions.
  */
+import { type DeletedNamespace, deletedNamespaces, isOfKubernetes } from "../kubernetes/deletions.ts";
 
 /** The revisions in the life of one key. */
 export interface Deletion {
@@ -17,12 +18,16 @@ export interface Deletion {
   /** Of all writes from `begun` on, before `deleted`. */
   readonly marks: readonly number[];
   readonly deleted: number;
+  /** The time of `deleted`, if it comes from a backup. */
+  readonly atMs?: number | undefined;
 }
 
 export interface Burst {
   /** In the order of their start. */
   readonly deletions: readonly Deletion[];
   readonly isOneRequest: boolean;
+  /** Set if Kubernetes has deleted a namespace with these keys. */
+  readonly namespace?: DeletedNamespace;
 }
 
 const gap = { min: 50, max: 2000, perMedian: 20, samplesMin: 5 } as const;
@@ -83,40 +88,34 @@ function shapeOf(key: string): string {
   return [...folders.map((folder) => (/\d/.test(folder) ? "#" : folder)), stem].join("/");
 }
 
-function groupsOf(deletions: readonly Deletion[], nameOf: (deletion: Deletion) => string | number): Deletion[][] {
-  const groups = new Map<string | number, Deletion[]>();
-  for (const deletion of deletions) {
-    const name = nameOf(deletion);
-    if (groups.get(name)?.push(deletion) === undefined) groups.set(name, [deletion]);
-  }
-  return [...groups.values()];
-}
+const groupsOf = (deletions: readonly Deletion[], nameOf: (deletion: Deletion) => string | number): Deletion[][] => [
+  ...Map.groupBy(deletions, nameOf).values(),
+];
 
 /**
- * Returns the largest requests, and then the largest series. Of equal ones, the newer one comes first.
+ * Returns the newest namespaces of Kubernetes, the largest requests, and then the largest series. Of equal ones, the newer one comes first.
  *
- * @param countMax of each of the two kinds.
+ * @param countMax of each of the three kinds.
  */
-export function burstsOf(
-  deletions: readonly Deletion[],
-  countMax: number,
-  authorOf: (revision: number) => string,
-): Burst[] {
+export function burstsOf(all: readonly Deletion[], countMax: number, authorOf: (revision: number) => string): Burst[] {
   const largest = (groups: Deletion[][], isOneRequest: boolean): Burst[] =>
     groups
       .sort((a, b) => b.length - a.length || (b[0]?.begun ?? 0) - (a[0]?.begun ?? 0))
       .slice(0, countMax)
       .map((group) => ({ deletions: group, isOneRequest }));
+  const namespaces = deletedNamespaces(all);
+  const inNamespaces = new Set(namespaces.flatMap(({ deletions }) => deletions));
+  const deletions = all.filter((one) => !inNamespaces.has(one));
   const revisions = groupsOf(deletions, ({ deleted }) => deleted);
   const requests = revisions.filter(({ length }) => length > 1);
   const singles = revisions.filter(({ length }) => length === 1).flat();
-  // The controllers of Kubernetes delete the objects of one namespace in many folders, through any API server.
-  const isKubernetes = singles.some(({ key, marks }) => marks.length > 0 || key.startsWith("/registry/"));
+  // The controllers of Kubernetes delete the dependents of one object in many folders, through any API server.
+  const isKubernetes = singles.some(isOfKubernetes);
   const kinds = isKubernetes
     ? [singles]
     : groupsOf(singles, ({ key, deleted }) => `${authorOf(deleted)}\n${shapeOf(key)}`);
   const single = largest(requests, true);
   const series = largest(kinds.flatMap(seriesOf), false);
   // A long series is often the work of a queue, but in Kubernetes only expired leases delete several keys at once.
-  return isKubernetes ? [...series, ...single] : [...single, ...series];
+  return [...namespaces.slice(0, countMax), ...(isKubernetes ? [...series, ...single] : [...single, ...series])];
 }

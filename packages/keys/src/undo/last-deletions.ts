@@ -2,10 +2,10 @@
 import { decodeKeyValue } from "@quorate/api";
 import { bytesOfText, mapAhead, textOfBytes } from "@quorate/base";
 import { type Client, FilterType, type WatchEvent } from "@quorate/client";
+import { isMarkedForDeletion } from "../kubernetes/objects.ts";
 import { isCompacted, isCompactedError, type RequestRange, readHead } from "../ranges.ts";
 import { type SearchEnd, searchRange } from "../search.ts";
 import type { Deletion } from "./bursts.ts";
-import { isMarkedForDeletion } from "./kubernetes.ts";
 
 const revisionsMax = 100_000;
 const readsMax = 32;
@@ -19,7 +19,7 @@ type Found = Deletion & { readonly isMarked: boolean };
 function toFound({ kv: { key, modRevision: deleted }, prevKv }: WatchEvent): Found {
   const created = prevKv?.createRevision ?? 0;
   const written = prevKv?.modRevision ?? 0;
-  const isMarked = prevKv !== undefined && isMarkedForDeletion(prevKv.value);
+  const isMarked = prevKv !== undefined && isMarkedForDeletion(prevKv);
   return { key: textOfBytes(key), created, written, begun: deleted, marks: [], deleted, isMarked };
 }
 
@@ -38,7 +38,7 @@ async function beforeMark(client: Client, { isMarked, ...deletion }: Found): Pro
     written: earlier?.modRevision ?? revision,
     begun: deletion.written,
     marks: [deletion.written, ...deletion.marks],
-    isMarked: earlier !== undefined && isMarkedForDeletion(earlier.value),
+    isMarked: earlier !== undefined && isMarkedForDeletion(earlier),
   });
 }
 

@@ -1,7 +1,9 @@
-/** Finds what some revisions have changed. Both ways give the same plan, and differ only in their cost. */
+/** Finds what some revisions have changed. All ways give the same plan, and differ only in their cost. */
 import type { KeyValue } from "@quorate/api";
 import { textOfBytes } from "@quorate/base";
 import type { Client, WatchEvent } from "@quorate/client";
+import { KeysError } from "../errors.ts";
+import { copyOfVersion, type KeyPast } from "../past.ts";
 import { differencesOf } from "../plan.ts";
 import { isCompacted, readRanges, type RequestRange } from "../ranges.ts";
 import { searchRange } from "../search.ts";
@@ -68,4 +70,40 @@ export async function changesByWatch(
   const changes = new Map<string, NetChange>();
   for (const ofSpan of bySpan.values()) for (const change of ofSpan.values()) addChange(changes, change);
   return ends.every(({ isComplete }) => isComplete) ? [...changes.values()] : undefined;
+}
+
+export interface ReplayedChanges {
+  readonly changes: NetChange[];
+  /** The keys that other revisions have written after their first change, by `textOfBytes`. */
+  readonly writtenAgain: ReadonlySet<string>;
+}
+
+/** Replays the ranges from the first span up to the revision `last`. @throws KeysError */
+export async function changesByReplay(
+  past: KeyPast,
+  ranges: readonly RequestRange[],
+  spans: readonly UndoSpan[],
+  last: number,
+): Promise<ReplayedChanges> {
+  const first = spans[0]?.first ?? 1;
+  const end = spans.at(-1)?.last ?? 0;
+  const states = new Map<string, KeyValue | undefined>();
+  const changes = new Map<string, NetChange>();
+  const writtenAgain = new Set<string>();
+  const isComplete = await past.replay({ ranges, first, last }, ({ type, kv }) => {
+    const name = textOfBytes(kv.key);
+    const isUndone = spanWith(spans, kv.modRevision) !== undefined;
+    if (!isUndone && changes.has(name)) writtenAgain.add(name);
+    if (kv.modRevision > end) return;
+    const own = copyOfVersion(kv);
+    const after = type === "put" ? own : undefined;
+    if (isUndone) addChange(changes, { key: own.key, before: states.get(name), after });
+    if (after === undefined) states.delete(name);
+    else states.set(name, after);
+  });
+  if (isComplete) return { changes: [...changes.values()], writtenAgain };
+  throw new KeysError(
+    `the backup lacks some revisions from ${first} on`,
+    `Nothing was changed. Replace --revisions with \`--to-revision ${first - 1} --deleted-only\`, and choose a narrow prefix.`,
+  );
 }

@@ -2,11 +2,12 @@
 import type { KeyValue } from "@quorate/api";
 import { compareBytes, mapAhead, textOfBytes } from "@quorate/base";
 import type { Client, WatchEvent } from "@quorate/client";
-import { isSame, type KeyPlan } from "../plan.ts";
+import type { KeyPast } from "../past.ts";
+import { isSame, type KeyDifference, type KeyPlan } from "../plan.ts";
 import { rangesAround, readKey, readRanges, type RequestRange } from "../ranges.ts";
 import type { ScanCost } from "../scan-cost.ts";
 import { searchRange, shortBatchRule } from "../search.ts";
-import { changesByReads, changesByWatch, isSameVersion, type NetChange } from "./net-changes.ts";
+import { changesByReads, changesByReplay, changesByWatch, isSameVersion, type NetChange } from "./net-changes.ts";
 import { spanWith, type UndoSpan } from "./revision-spans.ts";
 import { sparingLeases, type UndoDecision } from "./selection.ts";
 import { headOfUndo, toUndoPlan, type UndoScope } from "./undo.ts";
@@ -37,6 +38,15 @@ function judgeRevert({ before, after, now, isInterleaved }: Compared): UndoDecis
   if (isSame(before, now) || (isSame(before, after) && !isInterleaved)) return "leave";
   return sparingLeases(now, isInterleaved || !isSameVersion(after, now) ? "changedAgain" : "undo");
 }
+
+const toJudged = (one: Compared, isDeletedAgain: boolean): KeyDifference & { readonly why: UndoDecision } => ({
+  key: one.key,
+  wanted: one.before,
+  now: one.now,
+  why: isDeletedAgain ? "changedAgain" : judgeRevert(one),
+});
+
+const isMissing = (one: Compared): boolean => one.now === undefined && judgeRevert(one) === "undo";
 
 async function countKeys(client: Client, ranges: readonly RequestRange[], revision: number): Promise<number> {
   let count = 0;
@@ -110,16 +120,29 @@ export async function planRevert(client: Client, request: RevertRequest): Promis
   const watched = watches ? await changesByWatch(client, ranges, spans, request.silenceMs) : undefined;
   const changes = await compared(client, ranges, watched ?? (await changesByReads(client, ranges, spans)), basis);
 
-  const missing = changes.filter((one) => one.now === undefined && judgeRevert(one) === "undo");
+  const missing = changes.filter(isMissing);
   const again = mayWatch ? await deletedAgain(client, request, missing, basis) : undefined;
-  const judged = changes.map((one) => ({
-    key: one.key,
-    wanted: one.before,
-    now: one.now,
-    why: again?.found.has(one) === true ? ("changedAgain" as const) : judgeRevert(one),
-  }));
+  const judged = changes.map((one) => toJudged(one, again?.found.has(one) === true));
   const reason = again === undefined ? "A search would block the writes of etcd" : "The search did not end";
   const doubt = `${reason}, so it is unknown whether a client has created and deleted the missing keys again since.`;
   const plan = await toUndoPlan(client, judged, head, request.txnOpsMax);
   return { ...plan, doubt: missing.length === 0 || again?.isComplete === true ? undefined : doubt };
+}
+
+/** Like `planRevert`, with the old values from a backup. @param last the revision at which the backup ends. */
+export async function planRevertFrom(
+  client: Client,
+  past: KeyPast,
+  last: number,
+  request: UndoScope & Pick<RevertRequest, "spans">,
+): Promise<KeyPlan> {
+  const { ranges, spans } = request;
+  const end = spans.at(-1)?.last ?? 1;
+  const { changes, writtenAgain } = await changesByReplay(past, ranges, spans, Math.max(end, last));
+  // The replay can take longer than the cluster keeps a revision.
+  const head = await headOfUndo(client, request, end);
+  const judged = (await compared(client, ranges, changes, head.revision)).map((one) =>
+    toJudged(one, isMissing(one) && writtenAgain.has(textOfBytes(one.key))),
+  );
+  return await toUndoPlan(client, judged, head, request.txnOpsMax);
 }

@@ -2,6 +2,7 @@
 import type { Client } from "@quorate/client";
 import { withLiveLeases } from "../apply.ts";
 import { KeysError } from "../errors.ts";
+import { doomAmong } from "../kubernetes/deletions.ts";
 import {
   batchBytesMax,
   type KeyDifference,
@@ -45,7 +46,9 @@ export async function toUndoPlan(
 ): Promise<KeyPlan> {
   const selected: KeyDifference[] = [];
   const skipped: Skipped[] = [];
-  for (const { why, ...difference } of judged) {
+  const doomOf = doomAmong(judged.flatMap(({ wanted }) => wanted ?? []));
+  for (const { why: decision, ...difference } of judged) {
+    const why = (decision === "undo" && difference.wanted && doomOf(difference.wanted)) || decision;
     if (why === "undo") selected.push(difference);
     else if (why !== "leave") skipped.push({ ...difference, why });
   }
