@@ -8,6 +8,7 @@
  * ```
  */
 import { ProtoError, Reader } from "@quorate/api";
+import { textOfBytes } from "@quorate/base";
 import { toBuffer } from "../quoting.ts";
 import { isObjectKey } from "./key-shapes.ts";
 
@@ -44,11 +45,12 @@ const paths: Readonly<Record<Field, Path>> = {
   parentName: { spec: 2, parentRef: 1, name: 4 },
 };
 
+const protobufStart = "k8s\0";
+const storedMarkPath: Path = { raw: 2, ...paths.deletionMark };
 const wireType = { varint: 0, lengthDelimited: 2 } as const;
 
-function protobufFields(message: Uint8Array, number: number): (Uint8Array | number)[] {
+function addProtobufFields(message: Uint8Array, number: number, found: unknown[]): void {
   const reader = new Reader(message);
-  const found: (Uint8Array | number)[] = [];
   try {
     while (reader.at < message.length) {
       const tag = reader.tag(message.length);
@@ -62,16 +64,20 @@ function protobufFields(message: Uint8Array, number: number): (Uint8Array | numb
   } catch (error) {
     if (!(error instanceof ProtoError)) throw error;
   }
-  return found;
 }
 
 /** Returns all values at a path. @param node a protobuf message, or parsed JSON. */
 function valuesAt(node: unknown, path: Path): unknown[] {
   let nodes = [node];
-  for (const [name, number] of Object.entries(path)) {
-    nodes = nodes.flatMap((one) =>
-      one instanceof Uint8Array ? protobufFields(one, number) : ((one as Record<string, unknown> | null)?.[name] ?? []),
-    );
+  for (const name in path) {
+    const next: unknown[] = [];
+    for (const one of nodes) {
+      if (one instanceof Uint8Array) addProtobufFields(one, path[name] ?? 0, next);
+      else
+        for (const value of [(one as Record<string, unknown> | null | undefined)?.[name] ?? []].flat())
+          next.push(value);
+    }
+    nodes = next;
   }
   return nodes;
 }
@@ -118,15 +124,14 @@ interface Stored {
   readonly value: Uint8Array;
 }
 
-const startsWith = (value: Uint8Array, text: string): boolean =>
-  toBuffer(value).toString("latin1", 0, text.length) === text;
+const startsWith = (value: Uint8Array, text: string): boolean => textOfBytes(value.subarray(0, text.length)) === text;
 
 export const isEncryptedObject = (value: Uint8Array): boolean => startsWith(value, "k8s:enc:");
 
 /** Returns undefined for encrypted objects, and for the values of other programs. It keeps a view of the value. */
 export function objectOf({ key, value }: Stored): StoredObject | undefined {
-  if (startsWith(value, "k8s\0")) {
-    const envelope = value.subarray(4);
+  if (startsWith(value, protobufStart)) {
+    const envelope = value.subarray(protobufStart.length);
     return new StoredObject(textsAt(envelope, { typeMeta: 1, kind: 2 })[0], valuesAt(envelope, { raw: 2 })[0]);
   }
   if (!startsWith(value, "{")) return undefined;
@@ -143,7 +148,9 @@ export function objectOf({ key, value }: Stored): StoredObject | undefined {
 
 /** If such a value came back, the controllers would delete the object again. */
 export function isMarkedForDeletion(stored: Stored): boolean {
-  // A search asks this for each version, so it spares the parser.
-  if (startsWith(stored.value, "{") && !toBuffer(stored.value).includes('"deletionTimestamp"')) return false;
-  return objectOf(stored)?.isMarkedForDeletion === true;
+  // A search asks this for each version, so it reads as little as it can.
+  const { value } = stored;
+  if (startsWith(value, protobufStart))
+    return valuesAt(value.subarray(protobufStart.length), storedMarkPath).length > 0;
+  return toBuffer(value).includes('"deletionTimestamp"') && objectOf(stored)?.isMarkedForDeletion === true;
 }
