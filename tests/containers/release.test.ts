@@ -90,9 +90,11 @@ const keepUnit = [
   restartEtcd,
 ];
 const moveUnit = blocksOf("migrate.md", "Move to Quorate's unit");
-/** The guide says to repeat the status until it is good. */
+/** The guide says to repeat the status until all voters are healthy. */
 const patiently = (block: string): string =>
-  block.replace(/^quoratectl member status$/m, (status) => until(`${status} | grep ^OK`));
+  block.replace(/^quoratectl member status$/m, (status) =>
+    until(`${status} | grep "has a quorum. Healthy voters: 1 of 1"`),
+  );
 
 describe.skipIf(!canRun)("a release", { timeout }, () => {
   afterAll(() => scope.close(), timeout);

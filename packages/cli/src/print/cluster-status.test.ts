@@ -126,6 +126,19 @@ test.each([
   expect(statusText({ ...statusOf(hasQuorum, {}, {}, third), ...more }, invocation)).toMatch(line);
 });
 
+test.each([
+  ["a member lacks CPU", true, { slowness: [{ cause: "cpu", evidence: "90 ms" }] }, {}],
+  ["a member has a slow disk", true, { slowness: [{ cause: "wal", evidence: "900 ms" }] }, {}],
+  ["a member catches up", false, { state: "catching-up" }, {}],
+  ["a member is down", false, dead, {}],
+  ["a link between the followers is cut", false, { cutFrom: [0xa2n] }, {}],
+  ["writes stall", false, {}, { writeStall: "why" }],
+])("when %s, member status has the lines that allow the next restart: %s", (_, isAllowed, third, more) => {
+  const text = statusText({ ...statusOf(true, {}, {}, third), ...more }, invocation);
+  expect(text).not.toMatch(/^OK/);
+  expect(/has a quorum\. Healthy voters: 3 of 3\..*\nIt can lose 1 member/.test(text), text).toBe(isAllowed);
+});
+
 test("member status shows an alarm in both formats, and does not say that there is nothing to do", () => {
   const status = { ...statusOf(true, {}, {}, {}), alarms, policy: { next: "", notes: [] } };
   expect(statusText(status, invocation)).toMatch(/NOSPACE is active for m2.*h:1 doctor/s);
