@@ -23,6 +23,7 @@ function placesIn(root: string): Place[] {
     ["deploy/kubernetes.yaml", fileOrImage],
     ["docs/install.md", fileOrImage],
     ["docs/kubernetes.md", fileOrImage],
+    ["docs/kubernetes-control-plane.md", /\bquorate:|quorate_version_info\.\*"/],
   ];
 }
 

@@ -1,18 +1,18 @@
 /**
- * Executes docs/kubernetes-control-plane.md with the real kubeadm, API server and kubectl. Each machine has its own
- * network, `/etc` and `/var`, so the commands run unchanged. This file plays the parts of systemd and of the kubelet.
+ * Executes the steps of docs/kubernetes-control-plane.md for members on separate machines, with the real kubeadm, API
+ * server and kubectl. This file plays the parts of systemd and of the kubelet.
  */
 import { cpSync, writeFileSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { parse, stringify } from "yaml";
-import { ownBinary, type Program, realBinary, Scope, waitFor } from "../support/index.ts";
-import { canHaveOwnNetwork, type Machine, OwnNetwork } from "../support/own-network.ts";
+import { type Program, Scope, waitFor } from "../support/index.ts";
+import { canRunKubernetes, createHosts, type Host } from "./support/kubernetes/hosts.ts";
 import { blocksOf, documentedSettings, forMember, names, read } from "./support/machines.ts";
 
 const page = "kubernetes-control-plane.md";
 const configMaps = "/api/v1/namespaces/default/configmaps";
-const programs = ["kubeadm", "kube-apiserver", "kubectl", "etcd-3.6"].map(realBinary);
+const allHealthy = /has a quorum\. Healthy voters: 3 of 3\..*\nIt can lose 1 member/;
 const blockIn = (language: string): string =>
   new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, "ms").exec(read(page))?.[1] ?? "";
 const documentedFlags = blockIn("text").trim().split("\n").sort();
@@ -20,7 +20,7 @@ const [issue, addUser] = blocksOf(page, "Start the members");
 const [checkConnection] = blocksOf(page, "Create a control plane");
 
 let scope: Scope;
-let machines: Record<string, Machine>;
+let machines: Record<string, Host>;
 let running: Record<string, Program>;
 /** The `export` lines of the operator's shell. */
 let exported: string;
@@ -57,32 +57,9 @@ const copy = (path: string, from: string, to: string): void =>
 
 /** Creates m1 to m3, and the control-plane node `node`. */
 async function createMachines(): Promise<void> {
-  [scope, machines, running, exported] = [new Scope(), {}, {}, ""];
-  const network = new OwnNetwork(scope);
-  for (const [i, name] of [...names, "node"].entries()) {
-    machines[name] = await network.add(name);
-    // With an empty /run, kubeadm finds no container runtime and no systemd of the host.
-    await shell(
-      name,
-      `ip address flush eth0; ip address add 10.0.0.${i + 1}/24 dev eth0
-      mount -t tmpfs none /run
-      for dir in /etc /var; do
-        mkdir -p /run/upper$dir /run/work$dir
-        mount -t overlay none -o lowerdir=$dir,upperdir=/run/upper$dir,workdir=/run/work$dir $dir
-      done
-      for dir in /etc/quorate /etc/kubernetes /var/lib/quorate /var/lib/etcd /var/backups; do
-        mkdir -p $dir; mount -t tmpfs none $dir
-      done
-      id quorate || echo quorate:x:64999:64999::/:/bin/false >> /etc/passwd`,
-    );
-  }
-  const folders = [ownBinary("quorate"), process.execPath, ...programs].map(dirname);
-  network.env = {
-    PATH: [...folders, "/usr/bin", "/bin"].join(delimiter),
-    KUBECONFIG: "/etc/kubernetes/super-admin.conf",
-    KUBECACHEDIR: scope.dir("kubectl"),
-    QUORATE_MEMORY_LIMIT: "512MiB",
-  };
+  [scope, running, exported] = [new Scope(), {}, ""];
+  const hosts = await createHosts(scope, [...names, "node"]);
+  machines = Object.fromEntries(hosts.map((host) => [host.name, host]));
 }
 
 /** Starts members that wait for their cluster, and gives the node its credentials. */
@@ -150,9 +127,7 @@ async function expectConfigMaps(...expected: string[]): Promise<void> {
 
 const watchConfigMaps = () => machines.node.spawn("kubectl", "get", "--raw", `${configMaps}?watch=1`);
 
-const canRun = canHaveOwnNetwork && !programs.includes(undefined);
-
-describe.skipIf(!canRun)("the guide for the control plane of Kubernetes", { timeout: 400_000 }, () => {
+describe.skipIf(!canRunKubernetes)("the guide for the control plane of Kubernetes", { timeout: 400_000 }, () => {
   beforeEach(createMachines, 60_000);
   afterEach(() => scope.close());
 
@@ -161,7 +136,7 @@ describe.skipIf(!canRun)("the guide for the control plane of Kubernetes", { time
     const [bootstrap, addOperator] = blocksOf("systemd.md", "Bootstrap the cluster");
     await run("m1", bootstrap);
     exported = (bootstrap.match(/^export .*\n/gm) ?? []).join("");
-    await eventually("m1", "quoratectl member status", /^OK/);
+    await eventually("m1", "quoratectl member status", allHealthy);
     await run("m1", `${addOperator}${addUser}quoratectl user add root --no-password; quoratectl auth enable`);
 
     await kubeadmInit(parse(blockIn("yaml")));
@@ -179,11 +154,11 @@ describe.skipIf(!canRun)("the guide for the control plane of Kubernetes", { time
     const refused = await machines.node.run("kubectl", "--request-timeout=3s", "delete", "configmap", "absent");
     expect(refused.code).toBe(1);
     expect(refused.stderr).not.toContain("NotFound");
-    await run("m1", `echo yes | ${blocksOf(page, "A lost quorum")[0]}`);
+    await run("m1", `echo yes | ${blocksOf(page, "A lost quorum")[1]}`);
     await create("recovered");
     await expectConfigMaps("first", "recovered");
     for (const name of ["m2", "m3"]) await run(name, "rm -r /var/lib/quorate/data\nsystemctl start quorate");
-    await eventually("m1", "quoratectl member status", /^OK(.*\bvoter\b[^\n]*healthy){3}/s);
+    await eventually("m1", "quoratectl member status", allHealthy);
 
     const [save, restore] = blocksOf("backup.md", "Save a snapshot");
     await run("m1", save);
@@ -219,7 +194,7 @@ describe.skipIf(!canRun)("the guide for the control plane of Kubernetes", { time
     const readOld = "kubectl get configmap old -o json";
     const before = await shell("node", readOld);
 
-    const [stopApiServer, save, bootstrap, switchOver, edit] = blocksOf(page, "Migrate a control plane");
+    const [stopApiServer, save, bootstrap, switchOver, edit] = blocksOf(page, "Move to separate machines");
     await run("node", stopApiServer);
     expect(await shell("node", "ls /etc/kubernetes/manifests")).toBe("etcd.yaml\n");
     await running["kube-apiserver"].kill();
@@ -264,7 +239,7 @@ describe.skipIf(!canRun)("the guide for the control plane of Kubernetes", { time
       await running[name].stop();
       await create(`without-${name}`);
       serve(name, "quorate");
-      await eventually(name, "quoratectl member status", /^OK/);
+      await eventually(name, "quoratectl member status", allHealthy);
     }
     await create("new");
     await expectConfigMaps("old", ...names.map((name) => `without-${name}`), "new");

@@ -28,7 +28,12 @@ test("set-version changes each package, the program, the chart and the guides, b
       }
     }
   }
-  for (const path of ["deploy/chart/Chart.yaml", "deploy/kubernetes.yaml", "docs/install.md"]) {
+  for (const path of [
+    "deploy/chart/Chart.yaml",
+    "deploy/kubernetes.yaml",
+    "docs/install.md",
+    "docs/kubernetes-control-plane.md",
+  ]) {
     expect(changes.get(path)).toContain("98.76.54");
     expect(changes.get(path)).not.toContain(version);
   }
