@@ -11,7 +11,7 @@ test.each([
   ["more garbage than that", 352, 80, 41, true],
   ["a 32nd of the limit, although nothing is left", 600, 80, 16, false],
   ["more garbage than that, although nothing is left", 600, 80, 17, true],
-  ["a heap that V8 marks in time, as under large puts alone", 500, 39, 200, false],
+  ["a heap that V8 marks in time, as under large puts alone", 500, 29, 200, false],
   ["a heap whose collection would take too long", 500, 193, 200, false],
 ])("a process with 512 MiB decides on a pause for its garbage: %s", (_, resident, heap, grown, isDue) => {
   const facts = { residentBytes: resident * mib, heapBytes: heap * mib, grownBytes: grown * mib };

@@ -9,12 +9,7 @@
  * The price is high: after a forced collection, V8 keeps starting its own ones more often, and large puts need half as
  * much CPU again. So a process with a small heap never pauses.
  */
-import {
-  constants,
-  type PerformanceEntry,
-  PerformanceObserver,
-  type PerformanceObserverEntryList,
-} from "node:perf_hooks";
+import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { residentBytes } from "./process-facts.ts";
@@ -25,8 +20,8 @@ const roomyPart = 2 / 3;
 const garbagePart = 1 / 4;
 /** It may always take this part of the limit, so that some work is done between two collections. */
 const garbagePartMin = 1 / 32;
-/** V8 marks a smaller heap in time. A member with few clients has about 25 MiB, because its keys are outside the heap. */
-const heapBytesMin = 40 * 1024 ** 2;
+/** V8 marks a smaller heap in time. A member with few clients has about 22 MiB, because its keys are outside the heap. */
+const heapBytesMin = 30 * 1024 ** 2;
 /** With a larger heap, the pause could cause an election. */
 const heapBytesMax = 192 * 1024 ** 2;
 
@@ -39,10 +34,15 @@ export interface MemoryFacts {
   readonly grownBytes: number;
 }
 
+const mayPause = ({ limitBytes, residentBytes, heapBytes }: Omit<MemoryFacts, "grownBytes">): boolean =>
+  residentBytes >= limitBytes * roomyPart && heapBytes >= heapBytesMin && heapBytes <= heapBytesMax;
+
 /** Tells whether the process must pause for a full collection. */
-export function isCollectionDue({ limitBytes, residentBytes, heapBytes, grownBytes }: MemoryFacts): boolean {
-  if (residentBytes < limitBytes * roomyPart || heapBytes < heapBytesMin || heapBytes > heapBytesMax) return false;
-  return grownBytes > Math.max((limitBytes - residentBytes) * garbagePart, limitBytes * garbagePartMin);
+export function isCollectionDue(facts: MemoryFacts): boolean {
+  const { limitBytes, residentBytes, grownBytes } = facts;
+  return (
+    mayPause(facts) && grownBytes > Math.max((limitBytes - residentBytes) * garbagePart, limitBytes * garbagePartMin)
+  );
 }
 
 type Collector = (options?: { readonly type: "minor" }) => void;
@@ -65,22 +65,32 @@ function allocated(): { readonly heapBytes: number; readonly bytes: number } {
   return { heapBytes: used_heap_size, bytes: used_heap_size + external_memory };
 }
 
-/** Checks the memory after each collection of V8. Those of the young generation are frequent under any load. */
+/**
+ * Reads the resident memory after each collection of V8. Large buffers cause few of those, so near the limit, it also
+ * counts the garbage in each turn of the event loop.
+ */
 export function limitGarbage(limitBytes: number): void {
   let collect: Collector | undefined;
   let lowestBytes = allocated().bytes;
-  let heapBytes = allocated().heapBytes;
-  const check = (list: PerformanceObserverEntryList): void => {
-    const { heapBytes: usedBytes, bytes } = allocated();
-    if (list.getEntries().some(isFullCollection)) heapBytes = usedBytes;
+  let facts = { limitBytes, residentBytes: 0, heapBytes: allocated().heapBytes };
+  let nextTurn: NodeJS.Immediate | undefined;
+  const check = (): void => {
+    const { bytes } = allocated();
     lowestBytes = Math.min(lowestBytes, bytes);
-    const grownBytes = bytes - lowestBytes;
-    if (!isCollectionDue({ limitBytes, residentBytes: residentBytes() ?? 0, heapBytes, grownBytes })) return;
-    collect ??= newCollector();
-    collect();
-    // Another thread frees the dead buffers. The next collection waits for it.
-    collect({ type: "minor" });
-    lowestBytes = allocated().bytes;
+    if (isCollectionDue({ ...facts, grownBytes: bytes - lowestBytes })) {
+      collect ??= newCollector();
+      collect();
+      // Another thread frees the dead buffers. The next collection waits for it.
+      collect({ type: "minor" });
+      lowestBytes = allocated().bytes;
+    }
+    clearImmediate(nextTurn);
+    // Without a reference, it does not wake an idle process.
+    nextTurn = mayPause(facts) ? setImmediate(check).unref() : undefined;
   };
-  new PerformanceObserver(check).observe({ type: "gc" });
+  new PerformanceObserver((list) => {
+    const heapBytes = list.getEntries().some(isFullCollection) ? allocated().heapBytes : facts.heapBytes;
+    facts = { limitBytes, residentBytes: residentBytes() ?? 0, heapBytes };
+    check();
+  }).observe({ type: "gc" });
 }

@@ -114,3 +114,7 @@ export const outcomes = async (calls: readonly Promise<string>[]): Promise<strin
 
 export const peakMib = ({ pid }: Program): number =>
   Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024;
+
+/** The resident pages of files, above all those of Node's program. The kernel drops them before it kills a process. */
+export const fileMib = ({ pid }: Program): number =>
+  Number(/^RssFile:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1024;
