@@ -10,10 +10,10 @@ import { ownBinary, type Program, realBinary, Scope, waitFor } from "../support/
 import { scaled } from "../support/scale.ts";
 import { installAsSubchart, leaveBitnami, syncRestoredNamespace, upgradePreviousChart } from "./arrivals.ts";
 import { commandsOf, patient, read, refusalOf } from "./commands.ts";
+import { expectNamespaceUndone } from "../e2e/support/kubernetes/namespace-undo.ts";
 import { cacheNames, plainNode, startKubernetes } from "./control-plane.ts";
 import { allowsContainers, Host, printWarnings } from "./host.ts";
 import { buildImage } from "./image.ts";
-import { expectNamespaceUndone } from "./namespace-undo.ts";
 import type { Stored } from "./programs/objects.ts";
 import type { Testimony } from "./programs/witness.ts";
 
@@ -165,8 +165,9 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     await compose("down --volumes");
   });
 
-  // It would also bring back the objects that other tests delete meanwhile.
-  test("undo brings a deleted namespace back, and the controllers keep it", inTurn, () => expectNamespaceUndone(host));
+  test("undo brings a deleted namespace back, and the controllers keep it", inTurn, async () => {
+    await expectNamespaceUndone((commands) => host.run(`export ETCDCTL_COMMAND_TIMEOUT=1m\n${commands}`));
+  });
 
   test(
     "on two workers next to a tainted node, the advice of the waiting job brings up the cluster",

@@ -46,9 +46,6 @@ async function startScheduler(host: Host): Promise<void> {
 function startControllers(host: Host): void {
   host.spawn(
     "controllers",
-    "sh",
-    "-c",
-    'echo $$ >/run/controllers.pid; exec "$0" "$@"',
     "kube-controller-manager",
     `--kubeconfig=${host.dir}/kubeconfig`,
     `--controllers=${controllers}`,
@@ -56,13 +53,6 @@ function startControllers(host: Host): void {
     "--leader-elect=false",
     "--secure-port=0",
   );
-}
-
-export async function withoutControllers(host: Host, act: () => Promise<unknown>): Promise<void> {
-  // A signal to the program would reach only nsenter.
-  await host.run("kill -KILL $(cat /run/controllers.pid)");
-  await host.programs.findLast(({ name }) => name === "controllers").waitForExit(60_000);
-  await act().finally(() => startControllers(host));
 }
 
 export async function startKubernetes(host: Host): Promise<void> {
