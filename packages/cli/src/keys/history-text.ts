@@ -24,10 +24,16 @@ export type Origins = { readonly authors: RevisionAuthors } | { readonly times: 
 const unlessBinary = (value: Uint8Array | undefined): Uint8Array | undefined =>
   value === undefined || isBinary(value) ? undefined : value;
 
+/** Other programs store JSON with `metadata` too, and their users want to see its text. */
+function shownObjectOf(kv: KeyValue): ReturnType<typeof objectOf> {
+  const object = objectOf(kv);
+  return isBinary(kv.value) || object?.texts("uid")[0] !== undefined ? object : undefined;
+}
+
 function valueCell(kv: KeyValue): string {
   const { value } = kv;
   const size = `${value.length} ${plural(value.length, "byte")}`;
-  const object = objectOf(kv);
+  const object = shownObjectOf(kv);
   if (object === undefined) {
     if (isEncryptedObject(value)) return `(encrypted by Kubernetes, ${size})`;
     return isBinary(value) ? `(binary, ${size})` : valueText(value);
@@ -104,7 +110,7 @@ function originFields(origins: Origins, revision: number): object {
 
 export function historyJson({ versions, ...fields }: KeyHistory, origins: Origins): Iterable<string> {
   return jsonWithList(fields, "versions", versions, ({ type, kv }) => {
-    const object = objectOf(kv);
+    const object = shownObjectOf(kv);
     return {
       revision: kv.modRevision,
       change: type,

@@ -213,5 +213,7 @@ test(
       "(encrypted by Kubernetes, 16 bytes)",
     ]);
     expect(err).toContain("Auger");
+    await putRaw("app.v1/settings/db", '{"metadata":{"owner":"a"}}');
+    expect((await ctl("history /registry/app.v1/settings/db")).out).toContain("owner");
   }),
 );

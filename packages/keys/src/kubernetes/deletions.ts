@@ -2,7 +2,14 @@
 import type { KeyValue } from "@quorate/api";
 import { textOfBytes } from "@quorate/base";
 import type { Skipped } from "../plan.ts";
-import { defaultRoot, type NamespaceKey, namespaceKey, namespaceOfKey, parseNamespaceKey } from "./key-shapes.ts";
+import {
+  accountKey,
+  defaultRoot,
+  type NamespaceKey,
+  namespaceKey,
+  namespaceOfKey,
+  parseNamespaceKey,
+} from "./key-shapes.ts";
 import { isMarkedForDeletion } from "./objects.ts";
 
 /** Returns the namespace that a value is, if Kubernetes has marked it for deletion. */
@@ -41,9 +48,11 @@ export interface DeletedNamespace extends NamespaceKey {
 export function deletedNamespaces<One extends Deleted>(
   all: readonly One[],
 ): { readonly namespace: DeletedNamespace; readonly deletions: One[]; readonly isOneRequest: false }[] {
+  // An encrypted namespace shows no mark, but the deletion of its service account.
+  const accounts = new Set(all.map(({ key }) => key).filter((key) => key.endsWith("/default")));
   const found = all.flatMap((one) => {
     const named = parseNamespaceKey(one.key);
-    return named === undefined ? [] : [{ named, one }];
+    return named !== undefined && (one.marks.length > 0 || accounts.has(accountKey(named))) ? [{ named, one }] : [];
   });
   const roots = [...new Set(found.map(({ named }) => named.root))];
   const byNamespace = Map.groupBy(all, ({ key }) => {
@@ -54,8 +63,7 @@ export function deletedNamespaces<One extends Deleted>(
     .sort((a, b) => b.one.deleted - a.one.deleted)
     .flatMap(({ named, one }) => {
       const inside = byNamespace.get(one.key) ?? [];
-      // An encrypted namespace shows no mark, but the deletion of its service account.
-      const account = `${named.root}serviceaccounts/${named.name}/default`;
+      const account = accountKey(named);
       const accountGone = inside.findLast(({ key, deleted }) => key === account && deleted < one.deleted);
       // A request that deletes the key with others, such as `del --prefix`, is not the work of Kubernetes.
       const isAlone = !inside.some((other) => other !== one && other.deleted === one.deleted);

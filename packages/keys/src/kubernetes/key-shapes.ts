@@ -44,6 +44,9 @@ export interface NamespaceKey {
   readonly name: string;
 }
 
+/** Each namespace has this service account. */
+export const accountKey = ({ root, name }: NamespaceKey): string => `${root}serviceaccounts/${name}/default`;
+
 /** Judges only the shape, so the key may belong to another program. */
 export function parseNamespaceKey(key: string): NamespaceKey | undefined {
   const [, root, name = ""] = /^(.*\/)namespaces\/([^/]+)$/s.exec(key) ?? [];

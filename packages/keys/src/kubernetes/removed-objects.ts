@@ -10,7 +10,7 @@ import { bytesOfText, textOfBytes } from "@quorate/base";
 import { KeysError } from "../errors.ts";
 import { copyOfVersion, type KeyPast, type PastVersion } from "../past.ts";
 import { rangeOfPrefix } from "../ranges.ts";
-import { type NamespaceKey, namespaceKey, parseObjectKey } from "./key-shapes.ts";
+import { accountKey, type NamespaceKey, namespaceKey, parseObjectKey } from "./key-shapes.ts";
 import { isEncryptedObject, isMarkedForDeletion, objectOf } from "./objects.ts";
 
 export interface NamespaceRemoval {
@@ -33,17 +33,12 @@ async function versionAt(past: KeyPast, key: Uint8Array, revision: number): Prom
  * An encrypted namespace shows no mark. But each namespace has the service account `default`, which the controller
  * deletes in its first round. It writes to the namespace only after that round, so the last write before is the mark.
  */
-async function encryptedMark(
-  past: KeyPast,
-  { root, name }: NamespaceKey,
-  last: KeyValue,
-  deleted: number,
-): Promise<number> {
-  const account = await past.lastDeletionOf(bytesOfText(`${root}serviceaccounts/${name}/default`), deleted);
+async function encryptedMark(past: KeyPast, named: NamespaceKey, last: KeyValue, deleted: number): Promise<number> {
+  const account = await past.lastDeletionOf(bytesOfText(accountKey(named)), deleted);
   const mark = account && (await versionAt(past, last.key, account.kv.modRevision));
   if (mark?.createRevision === last.createRevision && mark.version > 1) return mark.modRevision;
   throw new KeysError(
-    `the namespace ${name} is encrypted, and the start of its deletion cannot be found`,
+    `the namespace ${named.name} is encrypted, and the start of its deletion cannot be found`,
     "Nothing was changed. Use --to-time with --deleted-only, and a --prefix for each resource of the namespace.",
   );
 }
