@@ -9,6 +9,7 @@ import { Scope, waitFor } from "../support/index.ts";
 import { ApiLoad } from "./support/kubernetes/api-load.ts";
 import { ControlPlane } from "./support/kubernetes/control-plane.ts";
 import { canRunKubernetes, createHosts, eventuallyAt, type Host, shellAt } from "./support/kubernetes/hosts.ts";
+import { expectNamespaceUndone } from "./support/kubernetes/namespace-undo.ts";
 import { blocksOf, names } from "./support/machines.ts";
 
 const page = "kubernetes-control-plane.md";
@@ -103,9 +104,30 @@ describe.skipIf(!canRunKubernetes)("the guide for kubeadm's default layout", { t
   });
 
   test("usage and top show the objects of Kubernetes with kubeadm's certificates", async () => {
-    const [usage, top] = blocksOf(page, "Find what fills or loads the store")[0].trim().split("\n");
+    const [usage, top, byNamespace] = blocksOf(page, "Find what fills or loads the store")[0].trim().split("\n");
     expect(await run(nodes[0], usage)).toContain("/registry/configmaps/to-quorate/");
     expect(await run(nodes[0], top)).toMatch(/kube-apiserver-etcd-client.*\/registry\/leases\//s);
+    expect(await run(nodes[0], byNamespace)).toMatch(/\(total\)\n.* to-quorate\n/s);
+  });
+
+  test("a namespace that is deleted under load comes back from the backup after a compaction", async () => {
+    const [m1] = nodes;
+    const target = "/var/backups/quorate";
+    const agent = m1.spawn("sh", "-c", `${credentials}exec quoratectl backup run ${target}`);
+    await agent.waitForOutput(/saved a snapshot/, 120_000);
+    const load = await ApiLoad.start(m1, nodes, "busy");
+    const [history] = blocksOf(page, "Bring a deleted namespace back")[0].split("\n");
+    const meanwhile = async () => {
+      await load.progress();
+      await eventually(m1, `${history} | grep delete`);
+      const [{ Status }] = JSON.parse(await run(m1, "quoratectl endpoint status -w json"));
+      await load.progress();
+      await run(m1, `quoratectl compact ${Status.header.revision}`);
+      expect(await run(m1, "quoratectl undo --namespace shop --yes 2>&1 || true")).toContain("Add --from");
+    };
+    await expectNamespaceUndone((commands) => run(m1, commands), { target, meanwhile });
+    await load.finish();
+    await agent.stop();
   });
 
   test("kubeadm upgrade keeps Quorate with the patch or without its etcd step, and otherwise starts etcd", async () => {
