@@ -15,7 +15,7 @@ export async function deletionsIn(
   past: KeyPast,
   replay: ReplayRequest,
   burstsMax: number,
-  thinAt = 100_000,
+  thinAt = 20_000,
 ): Promise<Deletion[]> {
   const live = new Map<string, Pick<Deletion, "created" | "written" | "marks">>();
   let deletions: Deletion[] = [];
