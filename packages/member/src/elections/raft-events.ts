@@ -22,7 +22,8 @@ const refusals = {
   hasLeader: "it has a leader",
   alreadyVoted: "it has given its vote in that term",
   logBehind: "its log is newer than the candidate's",
-  fenced: "fencing forbids this vote",
+  // A member with an intact disk refuses too, until it has compared that disk with what its peers know.
+  fenced: "it is still starting, or cannot trust its own log",
 } as const;
 
 const retreats = {
