@@ -156,7 +156,7 @@ describe.skipIf(obstacle !== undefined)("in containers", () => {
     // Compose can return before it has copied the last output of an attached container, so the log counts.
     await compose("run --name founder init");
     expect(await host.run("podman logs founder; podman rm founder")).toContain("Bootstrapped cluster");
-    expect(await host.run("podman exec quorate-m1-1 node --version")).toMatch(/^v24\./);
+    expect(await host.run("podman exec quorate-m1-1 node --version")).toMatch(/^v26\./);
     await host.run("quoratectl --endpoints=127.0.0.1:23791 --command-timeout=1m put k kept");
     await compose("down");
     await compose("up --detach");
