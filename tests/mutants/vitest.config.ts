@@ -16,6 +16,7 @@ function plantedMutant(text: string): Plugin {
 const mutant = process.env["QUORATE_MUTANT"];
 
 export default defineConfig({
-  ...project({ include: ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"] }),
+  // Vitest's cache does not know the mutant, and would serve a file as an earlier run has transformed it.
+  ...project({ include: ["packages/*/src/**/*.test.ts", "tests/**/*.test.ts"], fsModuleCache: false }),
   plugins: mutant === undefined ? [] : [plantedMutant(mutant)],
 });
