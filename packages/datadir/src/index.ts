@@ -12,6 +12,7 @@ export {
   type Floor,
   type Incarnation,
   isKnownAsLost,
+  isKnownAsStopped,
   type DiskLossRecord,
   publishedDisk,
   successorOf,

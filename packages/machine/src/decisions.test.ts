@@ -146,6 +146,7 @@ test.each([
     { removed: aheadHandshake(3) },
     "salvage",
   ],
+  ["a leader, with damaged files of a stopped branch", [leader(1)], { hadStopped: true }, "salvage-damaged"],
   ["a branch that lacks its writes", [reportOf(recoveredHandshake(4))], { leaving: aheadHandshake(3) }, "reopen"],
 ])("start with %s", (_, reports, more, expected) => {
   const action = decideWithPeers({

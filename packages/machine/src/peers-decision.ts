@@ -7,8 +7,8 @@
  *
  * So a machine bootstraps only a cluster that `quorate init` has decided. Otherwise it asks to join, and only if it
  * finds exactly one cluster, and that cluster has a leader. If m1 and m2 both lead, they may be two branches of a
- * recovery, so m3 waits. It also waits if an operator has removed its member, or if that member has writes which the
- * cluster lacks.
+ * recovery, so m3 waits. It also waits if an operator has removed its member, or if that member may have writes which
+ * the cluster lacks.
  *
  * The price is that a new cluster needs one more command, and that some waits end only when an operator acts. Each wait
  * has a `WaitReason`, which `waiting-text.ts` explains.
@@ -48,6 +48,8 @@ export interface PeersFacts {
   readonly leaving: Handshake | undefined;
   /** The last handshake of its member, if that was removed. */
   readonly removed: Handshake | undefined;
+  /** Its files are damaged, and their member had stopped serving for another branch. Nobody can list their writes. */
+  readonly hadStopped: boolean;
   /** How often the machine has polled its peers. */
   readonly rounds: number;
   readonly reservation: Reservation | undefined;
@@ -64,7 +66,7 @@ export interface PeersFacts {
 export type WaitReason =
   | OutdatedKey
   | { readonly kind: "own-member"; readonly members: RemoteCluster["members"] }
-  | { readonly kind: "init" | "quorum" | "operator" | "answer" | "salvage" }
+  | { readonly kind: "init" | "quorum" | "operator" | "answer" | "salvage" | "salvage-damaged" }
   /** Its member was removed, and `--peers` leads to no cluster. `urls` are those of its members that answer elsewhere. */
   | { readonly kind: "current-peers"; readonly urls: readonly string[] }
   | { readonly kind: "peer-url"; readonly url: string }
@@ -167,6 +169,7 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
     hasDivergentWrites(removed, handshake)
   )
     return awaiting({ kind: "salvage" });
+  if (facts.hadStopped) return awaiting({ kind: "salvage-damaged" });
   if (condition !== "empty" && quarantineObstacle !== undefined) return { kind: "stop", why: quarantineObstacle };
   const outdated = findOutdatedKey(facts.trust ?? [], members);
   if (outdated !== undefined) return awaiting(outdated);

@@ -20,7 +20,7 @@ import {
   type WaitingHost,
   type WaitingReport,
 } from "@quorate/member";
-import { type FormerMember, fromJson, type RemoteMember, toJson, whyNoQuarantine } from "@quorate/datadir";
+import { type FormerMember, fromJson, isKnownAsStopped, type RemoteMember, toJson, whyNoQuarantine } from "@quorate/datadir";
 import { isAtOneOf } from "./belonging.ts";
 import { hasClusterVersion } from "./bootstrap.ts";
 import type { MachineMemory } from "./machine-state.ts";
@@ -163,6 +163,7 @@ export class WaitingMachine implements WaitingHost {
       peers: this.#seedPeers,
       callers: this.#callers,
       removed: this.directory.handshake === undefined ? undefined : fromJson(handshakeSchema, this.directory.handshake),
+      hadStopped: this.directory.condition === "damaged" && isKnownAsStopped(this.#ports.disk, this.#options.dataDir),
       rounds: ++this.#rounds,
       leaving: this.directory.leaving,
       reservation: this.reservations?.reservation,

@@ -17,6 +17,9 @@ export const silenceText = (reports: readonly ReportFromUrl[]): string =>
 export const formerClusterAdvice = (url: string): string =>
   `To join it, add a member to --peers on each machine that waits, such as ${url}. For another cluster, first stop that one, or correct its --peers.`;
 
+const doctorCommand = ({ dataDir, walDir }: MemberOptions): string =>
+  shellCommand("quorateutl", "doctor", dataDir, ...(walDir === undefined ? [] : ["--wal-dir", walDir]));
+
 function noClusterText(peerUrls: readonly string[], reports: readonly ReportFromUrl[]): string {
   const caller = formerCluster(peerUrls, reports);
   if (caller !== undefined)
@@ -47,6 +50,8 @@ function needText(options: MemberOptions, need: WaitReason, reports: readonly Re
       return "It asks the other branch of its cluster to admit it.";
     case "salvage":
       return "This member was removed, but its files hold writes that the cluster lacks. `quorateutl salvage` makes a backup of them. To join without them, move the data directory away.";
+    case "salvage-damaged":
+      return `This member had stopped serving in a split brain, so its damaged files may hold writes that the cluster lacks. \`${doctorCommand(options)}\` tells how to save them. To join without them, move the data directory away.`;
     case "one-cluster":
       return `The seed peers belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
     case "own-member":
@@ -62,7 +67,5 @@ export function waitingText(options: MemberOptions, need: WaitReason, reports: r
 }
 
 /** Warns that damaged files may hold writes which both `quorate recover` and a restore would leave out. */
-export function damageText({ dataDir, walDir }: MemberOptions): string {
-  const doctor = shellCommand("quorateutl", "doctor", dataDir, ...(walDir === undefined ? [] : ["--wal-dir", walDir]));
-  return `Its files are damaged, but may hold the newest writes. Before you recover or restore, run \`${doctor}\` on this machine, and take its steps.`;
-}
+export const damageText = (options: MemberOptions): string =>
+  `Its files are damaged, but may hold the newest writes. Before you recover or restore, run \`${doctorCommand(options)}\` on this machine, and take its steps.`;

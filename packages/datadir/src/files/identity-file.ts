@@ -141,6 +141,10 @@ const read = (disk: Disk, path: string): StoredRecord | undefined =>
 export const isKnownAsLost = (disk: Disk, dataDir: string): boolean =>
   read(disk, identityPath(dataDir))?.loss?.isFenced === true;
 
+/** Tells whether a member has stopped serving for another branch of its cluster. */
+export const isKnownAsStopped = (disk: Disk, dataDir: string): boolean =>
+  read(disk, identityPath(dataDir))?.isStopped === true;
+
 /** What the log and the database say about a directory. */
 export interface DirectoryFacts {
   readonly walDir: string;
