@@ -49,7 +49,7 @@ function causeOf(own: Handshake, { handshake, conflict }: Pick<ConflictingPeer, 
   if (conflict.isOtherCluster)
     return isNewlyRestored
       ? `another cluster: ${sameSnapshot}, restored with the same options`
-      : "another cluster with the same member IDs";
+      : "another cluster";
   if (conflict.isOtherDiskLost) return "another timeline, on a new disk: it was wiped or restored from a backup";
   if (isBlank(own) || isBlank(handshake)) return `another timeline: ${sameSnapshot}`;
   return "another timeline: the logs have forked, as after the rollback of a disk";
@@ -148,7 +148,10 @@ export function blockedBootstrapText(context: CoreContext, peer: ConflictingPeer
  */
 export function choiceText(context: CoreContext, own: Handshake, diverged: readonly DivergedMember[]): string {
   const keep = (handshake: Handshake, other: Handshake | undefined): string => {
-    const word = handshake.name === other?.name ? (handshake.peerUrls[0] ?? "") : handshake.name;
+    const isAmbiguous = [other ?? [], other?.branch.members ?? []]
+      .flat()
+      .some(({ name, peerUrls }) => name === handshake.name && peerUrls.join() !== handshake.peerUrls.join());
+    const word = isAmbiguous ? (handshake.peerUrls[0] ?? "") : handshake.name;
     return `\`${ownRecover(context) ?? "quorate recover"} --keep ${shellWord(word)}\``;
   };
   const [newest] = diverged.toSorted((a, b) => byNewestLog(a.handshake, b.handshake));
