@@ -13,6 +13,7 @@ import { simulateInit, simulateRecover } from "./commands.ts";
 import type { Judge } from "./judge.ts";
 import { holds, type StoryMachine, newPast } from "./machine.ts";
 import { addMember, idAt, listOf, removeMember } from "./operator.ts";
+import { followPrintedAdvice } from "./printed-advice.ts";
 import type { Site } from "./site.ts";
 import { empty, goneSeedPeers } from "./start-steps.ts";
 import { recordMove } from "./steps.ts";
@@ -130,7 +131,7 @@ async function execute(site: Site, remedy: Remedy<Held>): Promise<void> {
   await replace(site, remedy.replace);
 }
 
-/** With `quorate start`, the operator moves only the directories of other timelines away. */
+/** With `quorate start`, the operator moves only the directories of other timelines away. A machine may then ask for more. */
 async function executeByCommands(
   site: Site,
   judge: Judge,
@@ -149,9 +150,8 @@ async function executeByCommands(
     ? simulateRecover(site, { seedPeers })
     : simulateInit(site, { seedPeers, without: goneSeedPeers(site, seedPeers) }, backup));
   await site.settle();
-  for (const one of seedPeers)
-    if (/add (a member|one of those) to --peers/.test(one.waiting?.reason ?? "")) one.setSeedPeers(seedPeers);
-  await site.until(() => seedPeers.every(({ isReady }) => isReady), rejoinMs);
+  if (!(await site.until(() => seedPeers.every(({ isReady }) => isReady), rejoinMs)))
+    await followPrintedAdvice(site, judge);
 }
 
 /**

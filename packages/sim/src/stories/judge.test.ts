@@ -119,3 +119,35 @@ test("old members lose a write if they serve although a recovered one has its ad
   };
   expect(await endingOf("three start; recover m1; wait", "wait", dropMessages)).toBe("loss");
 });
+
+test("an old member may stop a cluster that a wiped machine has bootstrapped after a restore", async () => {
+  expect(await endingOf("grown; restore-alone m1; wipe m1; boot m3")).toBe("advised");
+});
+
+test("two old members may stop a single restored one, even if they start one after the other", async () => {
+  expect(await endingOf("three --rejoin; restore-alone m1; boot m2; restart m1; boot m3")).toBe("served");
+});
+
+test("the second of two old members must not stop a restored cluster unless they serve", async () => {
+  const stopAfterSecond = ({ site, machine }) => machine.name === "m3" && site.machines.map((one) => one.turnOff());
+  expect(await endingOf("three --rejoin; restore-alone m1; boot m2; boot m3", "boot", stopAfterSecond)).toBe("stray");
+});
+
+test("the copy of a wiped machine that has bootstrapped again is no empty directory", async () => {
+  expect(await endingOf("one; wipe m1; grow; lengthen; put-back m1 copy-2 without m2")).toMatch(/served|advised/);
+});
+
+test.each([
+  ["files with writes that the kept branch lacks", "three start; drill m2; split m1; mount-late m2 m3"],
+  ["a spare whose only voter has a new address", "one start; grow; readdress m1; restart m2 m1"],
+])("the operator must help %s", async (_, text) => {
+  expect(await endingOf(text)).toBe("advised");
+});
+
+test("a spare must return without help if its only voter has kept its address", async () => {
+  const dropMessages = ({ site }) => {
+    for (const link of site.linksOf(site.machine("m2"))) link.setCut(true);
+    site.machine("m2").turnOff();
+  };
+  expect(await endingOf("one start; grow; wait", "wait", dropMessages)).toBe("healing");
+});

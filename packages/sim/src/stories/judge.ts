@@ -11,8 +11,8 @@ interface Write {
   readonly conflictingKeys: readonly string[];
   /** Why a cluster may serve without it. */
   excuse: string | undefined;
-  /** Older copies have served without it, and no operator had chosen that. */
-  isRolledBack: boolean;
+  /** Empty directories or older copies have served without it, and no operator had chosen that. */
+  isPassedOver: boolean;
 }
 
 const namesOf = (machines: readonly StoryMachine[]): string => machines.map(({ name }) => name).join(", ");
@@ -30,8 +30,8 @@ const isLearnerForAll = ({ member: own }: StoryMachine, members: readonly StoryM
     ({ member }) => member?.stateMachine.membership.list().find(({ id }) => id === own?.id)?.isLearner === true,
   );
 
-const isOlderThan = ({ kind, leftOut }: Past, key: string): boolean =>
-  (kind === "copied" || kind === "rolled-back" || kind === "outdated") && !leftOut.includes(key);
+const lacksByAccident = ({ kind, leftOut }: Past, key: string): boolean =>
+  ["copied", "rolled-back", "outdated", "emptied"].includes(kind) && !leftOut.includes(key);
 
 function leaveOut(machines: readonly StoryMachine[], keys: readonly string[]): void {
   for (const machine of machines) machine.past = { ...machine.past, leftOut: union(machine.past.leftOut, keys) };
@@ -104,7 +104,7 @@ export class Judge {
   /** Tells whether empty or older directories have gone on by accident while this machine was away with the data. */
   wasPassedOver({ past }: StoryMachine): boolean {
     return this.#writes.some(
-      ({ key, excuse, isRolledBack }) => (excuse === bootstrappedEmpty || isRolledBack) && past.writes.includes(key),
+      ({ key, excuse, isPassedOver }) => (excuse === bootstrappedEmpty || isPassedOver) && past.writes.includes(key),
     );
   }
 
@@ -149,10 +149,10 @@ export class Judge {
         if (!write.conflictingKeys.some((conflictingKey) => holds(member, conflictingKey)))
           this.#onLoss(write, cluster);
         else if (write.excuse === undefined) this.#noteFork(write.key);
-      for (const write of lacking) write.isRolledBack ||= cluster.every(({ past }) => isOlderThan(past, write.key));
+      for (const write of lacking) write.isPassedOver ||= cluster.every(({ past }) => lacksByAccident(past, write.key));
       const conflictingKeys = lacking.map((write) => write.key);
       leaveOut(cluster, conflictingKeys);
-      this.#writes.push({ key, conflictingKeys, excuse: undefined, isRolledBack: false });
+      this.#writes.push({ key, conflictingKeys, excuse: undefined, isPassedOver: false });
       for (const other of clusters) {
         const haveMet = cluster.some((a) => other.some((b) => a.isUp && b.isUp && (a.calls(b) || b.calls(a))));
         check(!haveMet, "split", () => `${namesOf(cluster)} and ${namesOf(other)} have met, and both take writes`);

@@ -43,6 +43,20 @@ function stragglers(site: Site): StoryMachine[] {
   return site.members.filter((one) => !largest.includes(one));
 }
 
+/** Of two machines with the directory of one member, the operator keeps the one that serves. */
+function retireDuplicates({ machines }: Site): void {
+  for (const old of machines) {
+    const pair = old.successor === undefined ? [] : [old, old.successor];
+    const serving = pair.find(({ isReady }) => isReady);
+    const refused = pair.find(
+      ({ advice, isReady }) => !isReady && /also runs at|Keep this machine off/.test([...advice].join()),
+    );
+    if (serving === undefined || refused === undefined) continue;
+    serving.isAbandoned = false;
+    refused.isAbandoned = true;
+  }
+}
+
 async function help(site: Site, judge: Judge, machine: StoryMachine): Promise<void> {
   const advice = machine.waiting?.reason ?? [...machine.advice].join("\n");
   const [leader] = site.leaders;
@@ -52,10 +66,16 @@ async function help(site: Site, judge: Judge, machine: StoryMachine): Promise<vo
       .list()
       .find((one) => [one.name, hexId(one.id)].includes(removed))?.id;
     if (id !== undefined) await command(site, (member) => member.changes.remove(id));
+  } else if (machine.waiting === undefined && advice.includes("This member also runs at")) {
+    // The operator has turned the other machine off.
+    machine.turnOff();
+    machine.nextStart = { trustCopy: true };
+    machine.turnOn();
   } else if (advice.includes("stays out")) await command(site, (member) => member.changes.add([machine.url], false));
-  else if (/move [^.]*away/.test(advice)) {
+  // Without a cluster that serves, nobody gives up a directory.
+  else if (leader !== undefined && /move [^.]*away/.test(advice)) {
     judge.excuse(
-      machine.past.writes.filter((key) => leader?.member && !holds(leader.member, key)),
+      machine.past.writes.filter((key) => leader.member && !holds(leader.member, key)),
       "the advice says to move it away",
     );
     empty([machine]);
@@ -72,6 +92,7 @@ export async function followPrintedAdvice(site: Site, judge: Judge): Promise<boo
   if (isWhole()) return false;
   for (let round = 0; round < roundsMax && !isWhole(); round++) {
     if (!(await makeChoice(site, judge))) {
+      retireDuplicates(site);
       // Machines that know nothing of each other can print no advice.
       for (const one of site.members) one.setSeedPeers(site.members);
       for (const one of site.machines) if (one.isAbandoned) one.turnOff();

@@ -6,7 +6,7 @@ import { drive } from "../time/drive.ts";
 import { simulateInit } from "./commands.ts";
 import { followAdvice } from "./follow-advice.ts";
 import { Judge } from "./judge.ts";
-import type { StoryMachine } from "./machine.ts";
+import { holds, type StoryMachine } from "./machine.ts";
 import { addMember, listOf } from "./operator.ts";
 import { choiceOf, followPrintedAdvice, makeChoice } from "./printed-advice.ts";
 import { Site } from "./site.ts";
@@ -86,7 +86,11 @@ class StoryRun {
 
   /** The members keep running while they are copied. */
   #copyDirectories(copy: number): void {
-    for (const machine of this.site.members) machine.copies.set(copy, { image: machine.image(), past: machine.past });
+    for (const machine of this.site.members) {
+      // A wiped machine that serves again has files.
+      const kind = machine.isReady && machine.past.kind === "emptied" ? "original" : machine.past.kind;
+      machine.copies.set(copy, { image: machine.image(), past: { ...machine.past, kind } });
+    }
   }
 
   async #settleAndWrite(copy?: number): Promise<void> {
@@ -106,6 +110,9 @@ class StoryRun {
       step.away === undefined && site.repairs.length === 0 && machines.length === 1 && strayKinds.has(step.kind);
     const isEstablished =
       isStray && isMajority(others, site.members) && isMajority(voters(others), voters(site.members));
+    const running = site.machines.filter(
+      (one) => one !== machine && one.isAbandoned && one.isUp && !this.#serving.includes(one),
+    );
     const wasPassedOver = this.#judge.wasPassedOver(machine);
     if (step.away !== undefined) site.machine(step.away).turnOff();
     const earlierFaults = site.repairs.length;
@@ -113,7 +120,10 @@ class StoryRun {
     // If it returns with that data, the new cluster is the stray.
     const hasOlderRight = wasPassedOver && this.#judge.wasPassedOver(machine);
     await this.#settleAndWrite(copy);
-    const stopped = isEstablished && !hasOlderRight ? others.find((one) => !this.#serving.includes(one)) : undefined;
+    // An old machine that has started earlier can be the second one.
+    const hasOlderQuorum = machine.isAbandoned && this.#serving.some((one) => running.includes(one));
+    const mustGoOn = isEstablished && !hasOlderRight && !hasOlderQuorum ? others : [];
+    const stopped = mustGoOn.find((one) => !this.#serving.includes(one));
     check(stopped === undefined, "stray", () => `${machine.name} has stopped the established member ${stopped?.name}`);
     await this.#repair(earlierFaults);
     return isTaken;
@@ -147,6 +157,17 @@ class StoryRun {
           member?.identity.peer(leader.id).hasConflict &&
           !leader.stateMachine.membership.isRemoved(member.id),
       );
+    // A machine must not leave writes behind. After a fork, nobody can tell whether damaged files have some.
+    const mayHoldMore = ({ past }: StoryMachine): boolean =>
+      past.kind === "damaged"
+        ? this.#judge.hasForked
+        : site.leaders.some(({ member }) => member && past.writes.some((key) => !holds(member, key)));
+    // An only voter with a new address cannot tell itself from a clone, unless its seed peers lead to another member.
+    const hasLostLeader = (one: StoryMachine): boolean =>
+      site.leaders.some(
+        (leader) =>
+          one.isUp && site.clusterOf(leader).length === 1 && !one.calls(leader) && !leader.seedPeers?.includes(one.url),
+      );
     const wasRemoved = ({ wasRemoved, askedRemoval: id }: StoryMachine): boolean =>
       wasRemoved ||
       (id !== undefined && site.leaders.some(({ member }) => member?.stateMachine.membership.isRemoved(id)));
@@ -156,6 +177,8 @@ class StoryRun {
       choiceOf(one) === undefined &&
       one.exitedUs < 0 &&
       !hasForked(one) &&
+      !hasLostLeader(one) &&
+      !(mayHoldMore(one) && one.waiting?.reason.includes("writes that the cluster lacks")) &&
       (one.waiting === undefined || (hasSeedPeer(one) && !isNamesake(one)));
     if (site.clusterIds.size > 1 || !site.members.some(isIdle)) return;
     await site.until(() => !site.members.some(isIdle), healingMs);

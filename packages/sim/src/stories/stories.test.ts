@@ -54,6 +54,10 @@ test.each([
   "grown start; grow; split-removed m3; cut-log m1 m2 without m4",
   "standby start; split-removed m2; grow; damage-log m1 m3 m4 without m5",
   "grown start; autoscale; wipe m6; autoscale; split m9; init-from m8 m9; slow m9; misaddress m8",
+  "grown start; wipe m1; roll-back m1 copy-0; wipe m3",
+  "three start; reimage m2 m3; move m2; put-back m3 copy-1",
+  "one start; grow; wipe m2 without m1; move m1; readdress m2",
+  "standby start; idle-drill m1; neighbour m1; drill m5; lose-database m2 m3 m4",
 ])("the story '%s' is stuck, and the advice ends that", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: "advised" });
 });
@@ -79,6 +83,9 @@ test.each([
   "standby start; split-removed m2; neighbour m1; split-removed m5; idle-drill m4",
   "grown start; recover m1 twice; address-late m1",
   "three start; move m2; replace m4; overwrite m3 copy-3 without m1",
+  "grown start; roll-back-silently m1 copy-0; move m3; boot m3",
+  "one start; grow; move m1 without m2; boot m1",
+  "standby start; move m4; drill m2; keep m4",
 ])("the story '%s' loses no write", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: expect.stringMatching(/served|advised/) });
 });
@@ -126,6 +133,13 @@ test.each([
   ["three start; move m1 without m2; boot m1", /stops serving: This member also runs at/],
   ["grown start; init-from m2 m3; readdress m1", /--keep m\d is no member that answers.*keep m\d: /s],
   ["grown start; readdress m1 m2 m3; recover m2 twice", /--keep m\d is no member that answers.*keep m\d: /s],
+  ["three start; split m1; damage-database m2", /m2: .*had stopped serving in a split brain.*the advice of m2/s],
+  ["three start; split m3; cut-log m1 m2", /m1: .*had stopped serving in a split brain.*the advice of m1/s],
+  ["three start; split m3; lose-log m1 m2", /m1: .*had stopped serving in a split brain.*the advice of m1/s],
+  [
+    "three start; move m1; boot m1 without m2; restart m3 m2 without m4; idle-drill m4",
+    /m2: split brain.*--keep m2` or `quorate recover --keep http:..m4:2380`/,
+  ],
   ["grown start; recover m2; recover m3 cut-2", /m1, m2, m3 acknowledge w[6-9]/],
 ])("the story '%s' waits for an operator", async (text, line) => {
   expect(await timelineOf(text, "advised")).toMatch(line);
