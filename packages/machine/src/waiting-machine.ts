@@ -20,7 +20,14 @@ import {
   type WaitingHost,
   type WaitingReport,
 } from "@quorate/member";
-import { type FormerMember, fromJson, isKnownAsStopped, type RemoteMember, toJson, whyNoQuarantine } from "@quorate/datadir";
+import {
+  type FormerMember,
+  fromJson,
+  isKnownAsStopped,
+  type RemoteMember,
+  toJson,
+  whyNoQuarantine,
+} from "@quorate/datadir";
 import { isAtOneOf } from "./belonging.ts";
 import { hasClusterVersion } from "./bootstrap.ts";
 import type { MachineMemory } from "./machine-state.ts";

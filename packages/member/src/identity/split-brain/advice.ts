@@ -47,9 +47,7 @@ function causeOf(own: Handshake, { handshake, conflict }: Pick<ConflictingPeer, 
   const sameSnapshot = "all members of a restored cluster need the same snapshot";
   const isNewlyRestored = [own, handshake].some((one) => isBlank(one) && one.bootstrapIndex === 1);
   if (conflict.isOtherCluster)
-    return isNewlyRestored
-      ? `another cluster: ${sameSnapshot}, restored with the same options`
-      : "another cluster";
+    return isNewlyRestored ? `another cluster: ${sameSnapshot}, restored with the same options` : "another cluster";
   if (conflict.isOtherDiskLost) return "another timeline, on a new disk: it was wiped or restored from a backup";
   if (isBlank(own) || isBlank(handshake)) return `another timeline: ${sameSnapshot}`;
   return "another timeline: the logs have forked, as after the rollback of a disk";
