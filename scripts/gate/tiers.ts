@@ -77,6 +77,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/e2e/absent-member.test.ts",
     "tests/e2e/admission.test.ts",
     "tests/e2e/clone.test.ts",
+    "tests/e2e/database-file.test.ts",
     "tests/e2e/failover.test.ts",
     "tests/e2e/first-process.test.ts",
     "tests/e2e/first-start.test.ts",

@@ -46,6 +46,8 @@ export class Backend {
   onBeforeCommit: ((tx: BatchTx) => void) | undefined;
   /** While this returns true, the owner is in the middle of a change, and commits wait. */
   isBusy: (() => boolean) | undefined;
+  /** Asked after each batch interval. If it returns true, a batch that is not full waits for another one. */
+  mayWait: ((ageMs: number) => boolean) | undefined;
   /** Called after each durable commit, with the duration of writing and fsyncing. */
   onCommitted: ((ms: number) => void) | undefined;
   /** Called when `isOverfull` may have become false because a defragmentation has caught up. */
@@ -148,6 +150,11 @@ export class Backend {
       return Promise.reject(new InvariantError("the backend is closed"));
     }
     return this.#commits.commit();
+  }
+
+  /** Ends a wait that `mayWait` has allowed. Unless a commit is running, the sizes then include the batch at once. */
+  commitPostponed(): void {
+    this.#commits.commitPostponed();
   }
 
   /**

@@ -8,6 +8,7 @@ export interface CommitListener {
   readonly path: string;
   onBeforeCommit: ((tx: BatchTx) => void) | undefined;
   readonly isBusy: (() => boolean) | undefined;
+  readonly mayWait: ((ageMs: number) => boolean) | undefined;
   onCommitted: ((ms: number) => void) | undefined;
   onFailure: ((error: unknown) => void) | undefined;
 }
@@ -33,6 +34,8 @@ export class CommitPipeline {
   readonly #batchIntervalMs: number;
   readonly #sync: boolean;
   #timer: Timer | undefined;
+  /** The batch is older than the batch interval, because its owner lets it wait. */
+  #isPostponed = false;
   /** The running commit, and the one that waits for it. */
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
@@ -117,9 +120,21 @@ export class CommitPipeline {
   /** Commits a full batch in the next turn, and any other batch after the batch interval. */
   onPending(full: boolean): void {
     if (full) this.#clock.nextTurn(() => this.#autoCommit());
-    else if (!this.#ended) {
-      this.#timer = this.#clock.startTimer(this.#batchIntervalMs, () => this.#autoCommit());
-    }
+    else if (!this.#ended) this.#commitAtAge(this.#batchIntervalMs);
+  }
+
+  #commitAtAge(ageMs: number): void {
+    this.cancelTimer();
+    this.#isPostponed = ageMs > this.#batchIntervalMs;
+    this.#timer = this.#clock.startTimer(this.#batchIntervalMs, () => {
+      if (this.#listener.mayWait?.(ageMs) === true) this.#commitAtAge(ageMs + this.#batchIntervalMs);
+      else this.#autoCommit();
+    });
+  }
+
+  /** Starts the commit of a batch that is older than the batch interval. */
+  commitPostponed(): void {
+    if (this.#isPostponed) this.#autoCommit();
   }
 
   #autoCommit(): void {
@@ -191,6 +206,7 @@ export class CommitPipeline {
   cancelTimer(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#isPostponed = false;
   }
 
   /** Starts no more commits. The running one continues. */

@@ -8,6 +8,27 @@ import { bytes, contentOf, newDisk, path, settle, testOptions } from "./testing/
 const key = bytes("key");
 
 describe("commits", () => {
+  test("the owner can postpone a commit, and can end that wait once the interval is over", async () => {
+    const clock = new VirtualClock({ scheduleTurn: setImmediate });
+    const backend = await Backend.open(await newDisk(), path, testOptions({ clock }));
+    backend.mayWait = (ageMs) => ageMs < 500;
+    backend.batch.createBucket(key);
+    clock.advanceSync(499);
+    expect(backend.batch.pending).toBe(1);
+    clock.advanceSync(1);
+    expect(backend.batch.pending).toBe(0);
+    await settle();
+    const before = backend.size();
+    backend.batch.put(key, bytes("k"), new Uint8Array(100_000));
+    clock.advanceSync(99);
+    backend.commitPostponed();
+    expect(backend.size()).toBe(before);
+    clock.advanceSync(1);
+    backend.commitPostponed();
+    expect(backend.size()).toBeGreaterThan(before + 100_000);
+    await backend.close();
+  });
+
   test("a commit starts when the batch interval is over, and not before", async () => {
     const disk = await newDisk();
     const clock = new VirtualClock({ scheduleTurn: setImmediate });

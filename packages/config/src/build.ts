@@ -166,6 +166,7 @@ export function buildConfig(v: FlagValues): ServerConfig {
     maxWals: v.number("max-wals"),
     quotaBackendBytes: orElse(v.number("quota-backend-bytes"), defaultQuotaBytes),
     backendBatchIntervalMs: orElse(v.number("backend-batch-interval"), 100),
+    keyBatchIntervalMs: orElse(v.number("backend-batch-interval"), 2000),
     backendBatchLimit: orElse(v.number("backend-batch-limit"), 10_000),
     maxTxnOps: v.number("max-txn-ops"),
     maxRequestBytes: v.number("max-request-bytes"),

@@ -101,6 +101,8 @@ export interface ServerConfig {
   /** 2 GiB by default. Negative means no limit. */
   readonly quotaBackendBytes: number;
   readonly backendBatchIntervalMs: number;
+  /** The interval for changes of only keys and leases. */
+  readonly keyBatchIntervalMs: number;
   readonly backendBatchLimit: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;

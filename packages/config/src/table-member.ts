@@ -42,7 +42,12 @@ export const memberFlags: readonly FlagDefinition[] = [
       "Maximum size of the database in bytes. 0 means 2 GiB, a negative number means no limit.",
     ],
     ["backend-bbolt-freelist-type", "string", "map", "Type of the database's free list."],
-    ["backend-batch-interval", "duration", "0s", "Maximum time between two commits of the database. 0 means 100ms."],
+    [
+      "backend-batch-interval",
+      "duration",
+      "0s",
+      "Maximum time from a change to its commit in the database; the WAL has it at once. 0 means 2s for keys and leases, and 100ms for all else.",
+    ],
     [
       "backend-batch-limit",
       "int",

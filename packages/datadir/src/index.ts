@@ -59,6 +59,7 @@ export {
   witnessFilePath,
   writeWitnessFile,
 } from "./files/witness-file.ts";
+export { changesOnlyKeys } from "./files/commit-delay.ts";
 export type { DatabaseFacts } from "./inspection/database-facts.ts";
 export { clusterIdOf, forkOf } from "./inspection/forks.ts";
 export { type DirectoryHolder, holdersOf } from "./inspection/holders.ts";
@@ -70,7 +71,7 @@ export {
   partsOf,
   type Unreadable,
 } from "./inspection/inspection.ts";
-export { salvageBackup } from "./inspection/salvage.ts";
+export { countLaterWrites, salvageBackup } from "./inspection/salvage.ts";
 export { loggedMemberId, storedMember } from "./inspection/stored-member.ts";
 export type { MemberObserver, RemoteMember, Sha256, StorageOptions, StoragePorts } from "./options.ts";
 export { type Feature, features, framedSnapshots, neededFeature, ownFeatures } from "./records/features.ts";

@@ -25,6 +25,8 @@ export interface StorageOptions {
   /** Writes to the WAL of at least this size run in a thread. Default: 256 KiB. */
   readonly walThreadBytesMin?: number;
   readonly backendBatchMs: number;
+  /** Changes of only keys and leases may wait this long for their commit. Default: `backendBatchMs`. */
+  readonly keyBatchMs?: number;
   readonly backendBatchLimit: number;
   /** A compaction pauses after it has removed this many rows. Default: 1000. */
   readonly compactionBatchLimit?: number;

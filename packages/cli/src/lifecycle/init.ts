@@ -10,6 +10,7 @@ import { columns } from "../print/table.ts";
 import { ProgressBar } from "../progress.ts";
 import type { Command } from "../tool.ts";
 import { requireFile } from "../utl/context.ts";
+import { withLaterWrites } from "../utl/member-database.ts";
 import { contentLines, toRestoreError } from "../utl/restore-text.ts";
 import type { LifecycleContext } from "./context.ts";
 
@@ -112,11 +113,14 @@ async function bootstrapFromTarget(c: InitContext): Promise<InitResult> {
 export async function runInit(given: InitContext): Promise<InitResult> {
   const c = { ...given, ports: { ...given.ports, without: await evictedHosts(given.options.strings("without")) } };
   const from = c.options.string("from");
-  const kind = from === "" ? undefined : (await c.io.openDisk()).info(from)?.kind;
+  const disk = await c.io.openDisk();
+  const kind = from === "" ? undefined : disk.info(from)?.kind;
   if (kind === "directory" || (kind === undefined && /^\w{2,}:/.test(from))) return await bootstrapFromTarget(c);
   const pointFlag = pointOptions.find(({ name }) => c.options.given(name))?.name;
-  if (pointFlag === undefined) return await bootstrap(c, from);
-  throw new CommandError(Exit.error, `--${pointFlag} needs --from with an existing folder or bucket of backup run`);
+  if (pointFlag !== undefined)
+    throw new CommandError(Exit.error, `--${pointFlag} needs --from with an existing folder or bucket of backup run`);
+  if (!c.options.bool("skip-hash-check")) return await bootstrap(c, from);
+  return await withLaterWrites({ io: c.io, disk }, from, (path) => bootstrap(c, path));
 }
 
 export const initSubcommand: Command<LifecycleContext> = {

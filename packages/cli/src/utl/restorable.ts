@@ -1,20 +1,9 @@
 /** Finds what would fail at the restore of a file, or right after it. */
-import { createHash } from "node:crypto";
 import { alarmName, stopsWrites } from "@quorate/api";
-import { type Disk, silentLogger } from "@quorate/base";
-import { inspectBackup, RestoreError, type RestorePorts, verifyBackup } from "@quorate/datadir";
-import { NodeClock } from "@quorate/platform";
+import type { Disk } from "@quorate/base";
+import { inspectBackup, RestoreError, verifyBackup } from "@quorate/datadir";
 import { CommandError, Exit } from "../io.ts";
-
-/** A database consists of whole pages, and so of whole sectors. */
-const sectorBytes = 512;
-
-const portsOf = (disk: Disk): RestorePorts => ({
-  disk,
-  clock: new NodeClock(),
-  logger: silentLogger,
-  sha256: () => createHash("sha256"),
-});
+import { findLaterWrites, hasWholeSectors, isMemberDatabase, restorePortsOf } from "./member-database.ts";
 
 export interface RestoreObstacle {
   /** `error`: no restore works. `warning`: the restore needs a flag, or a further step. */
@@ -25,7 +14,7 @@ export interface RestoreObstacle {
 /** Checks the version and the alarms of a database whose pages are intact. */
 export async function contentObstacles(disk: Disk, path: string): Promise<RestoreObstacle[]> {
   try {
-    const { alarms } = await inspectBackup(path, portsOf(disk));
+    const { alarms } = await inspectBackup(path, restorePortsOf(disk));
     return [...new Set(alarms.filter(stopsWrites).map(({ alarm }) => alarmName(alarm)))].map((name) => ({
       level: "warning",
       text: `the database has the alarm ${name}; a cluster that starts with it refuses writes until \`quoratectl alarm disarm\``,
@@ -38,11 +27,11 @@ export async function contentObstacles(disk: Disk, path: string): Promise<Restor
 
 function checksumObstacles(disk: Disk, path: string): RestoreObstacle[] {
   try {
-    verifyBackup(path, portsOf(disk));
+    verifyBackup(path, restorePortsOf(disk));
     return [];
   } catch (error) {
     if (!(error instanceof RestoreError)) throw error;
-    if (error.checksum !== "missing" || (disk.info(path)?.size ?? 0) % sectorBytes !== 0)
+    if (error.checksum !== "missing" || !hasWholeSectors(disk, path))
       return [
         {
           level: "error",
@@ -50,7 +39,7 @@ function checksumObstacles(disk: Disk, path: string): RestoreObstacle[] {
         },
       ];
     // The database of a member never has a checksum.
-    if (/(^|[/\\])snap[/\\]db$/.test(path)) return [];
+    if (isMemberDatabase(path)) return [];
     return [
       {
         level: "warning",
@@ -66,5 +55,9 @@ export async function checkRestorable(disk: Disk, path: string): Promise<string[
   if (obstacles[0]?.level !== "error") obstacles.push(...(await contentObstacles(disk, path)));
   const fatal = obstacles.find(({ level }) => level === "error");
   if (fatal !== undefined) throw new CommandError(Exit.error, fatal.text);
-  return obstacles.map(({ text }) => text);
+  const later = await findLaterWrites(disk, path);
+  return [
+    ...obstacles.map(({ text }) => text),
+    ...(later ? [`${later.text}; a restore from this path adds them`] : []),
+  ];
 }

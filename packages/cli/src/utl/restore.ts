@@ -23,6 +23,7 @@ import { CommandError, Exit } from "../io.ts";
 import { ProgressBar } from "../progress.ts";
 import { consoleLogger } from "./console-logger.ts";
 import { requireFile, soleArgument, type UtlContext } from "./context.ts";
+import { findLaterWrites, withLaterWrites } from "./member-database.ts";
 import { revisionWarnings } from "./restore-revision.ts";
 import { clusterLines, contentLines, restoreCommand, type RestoreDescription, toRestoreError } from "./restore-text.ts";
 import { requireIntact } from "./snapshot-status.ts";
@@ -365,9 +366,14 @@ export async function runRestore(c: UtlContext): Promise<number> {
     sha256: () => createHash("sha256"),
     onRead: (done, all) => progress.show(done, all),
   };
+  const run = (file: string): Promise<void> =>
+    (c.options.given("cluster") ? restoreCluster : restoreLikeEtcd)(c, file, { clock, ports });
   try {
-    if (c.options.given("cluster")) await restoreCluster(c, path, { clock, ports });
-    else await restoreLikeEtcd(c, path, { clock, ports });
+    // The commands of a plan need one file that each machine can get.
+    const isPlan = c.options.given("cluster") && !c.options.given("name");
+    const later = isPlan ? await findLaterWrites(c.disk, path) : undefined;
+    if (later !== undefined) throw new CommandError(Exit.error, later.text, later.advice);
+    await (!isPlan && c.options.bool("skip-hash-check") ? withLaterWrites(c, path, run) : run(path));
     return Exit.success;
   } catch (error) {
     throw toRestoreError(error);

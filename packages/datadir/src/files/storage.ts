@@ -14,6 +14,7 @@ import type { InitialState, Snapshot } from "@quorate/raft";
 import { StateMachine } from "@quorate/state";
 import type { Snapshotter, Wal } from "@quorate/wal";
 import type { StorageOptions, RemoteMember, StoragePorts } from "../options.ts";
+import { mayCommitLater } from "./commit-delay.ts";
 import { restoreOrClose, type Scan, type State, type StorageEvents } from "./database.ts";
 import { Defragmentation } from "./defragmentation.ts";
 import type { IdentityFile } from "./identity-file.ts";
@@ -61,6 +62,8 @@ export class Storage<Options extends StorageOptions = StorageOptions> {
   #replacing: Promise<void> | undefined;
   #onReplacementOver: () => void = () => undefined;
   #closed: Promise<void> | undefined;
+  /** Nothing but keys and leases has changed since the last commit. */
+  #hasOnlyKeys = false;
   /** The last check of a received database. */
   #checking: Promise<void> = Promise.resolve();
 
@@ -113,8 +116,17 @@ export class Storage<Options extends StorageOptions = StorageOptions> {
     // A reader can have grown the file to the quota before a restart, or at the member that has sent it.
     if (state.backend.size() >= this.options.quotaBytes) state.backend.exemptFreePages();
     state.backend.isBusy = () => this.events.isInEntry?.() === true;
+    this.commitSoon();
+    state.backend.mayWait = (ageMs) =>
+      mayCommitLater(this.options, {
+        ageMs,
+        hasOnlyKeys: this.#hasOnlyKeys,
+        databaseBytes: state.backend.sizeForQuota(),
+      });
     state.backend.onBeforeCommit = () => {
       this.events.onBeforeCommit?.();
+      // The last deletes of a compaction come after its other commits.
+      this.#hasOnlyKeys = !state.stateMachine.store.compacting;
       state.stateMachine.appliedState.write();
       state.stateMachine.extension.write(state.stateMachine.stamp);
     };
@@ -276,6 +288,11 @@ export class Storage<Options extends StorageOptions = StorageOptions> {
       if (this.isClosed) throw new KvError("stopped");
       return backend;
     }
+  }
+
+  /** Call this after a change of more than keys and leases. See `commit-delay.ts`. */
+  commitSoon(): void {
+    this.#hasOnlyKeys = false;
   }
 
   /** Starts to delete the rows of a compaction. */

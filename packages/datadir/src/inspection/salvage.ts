@@ -2,11 +2,12 @@
 import { type LogIndex, runAtOnce, syncParent } from "@quorate/base";
 import { MvccStore } from "@quorate/mvcc";
 import type { Entry } from "@quorate/raft";
-import { StateMachine } from "@quorate/state";
+import { AppliedState, StateMachine } from "@quorate/state";
 import { WalSalvage, salvageWal } from "@quorate/wal";
-import { rowsOf, tablesOf } from "../files/database.ts";
+import { isWriteEntry } from "../files/client-entries.ts";
+import { readOnlyTablesOf, rowsOf, tablesOf } from "../files/database.ts";
 import { applyOffline } from "../files/offline-apply.ts";
-import { openOffline } from "../files/offline.ts";
+import { type OfflinePorts, openOffline } from "../files/offline.ts";
 import { finishOwn, removeOwn } from "../files/removing.ts";
 import { appendChecksum, copyDatabase, RestoreError, type RestorePorts } from "../files/restore.ts";
 import { isJumpEntry, raiseRevision } from "../files/revision-jump.ts";
@@ -54,6 +55,20 @@ async function replay(path: string, entries: readonly Entry[], jumps: boolean, p
     runAtOnce(stateMachine.leases.attachAll(job.leasedKeys()));
     await applyOffline(backend, stateMachine, entries);
     return jumps ? await raiseRevision(backend, stateMachine) : store.revision;
+  } finally {
+    await backend.close();
+  }
+}
+
+/** Counts the writes of clients that `salvageBackup` would take from a WAL. @throws CorruptError, DiskError. */
+export async function countLaterWrites(databasePath: string, walDir: string, ports: OfflinePorts): Promise<number> {
+  const backend = await openOffline(databasePath, true, ports);
+  try {
+    const applied = new AppliedState(readOnlyTablesOf(backend).meta);
+    const remains = salvageWal(ports.disk, walDir);
+    const { index } = reachOf(logContentOf(remains), applied);
+    return remains.entries.filter((entry) => applied.index < entry.index && entry.index <= index && isWriteEntry(entry))
+      .length;
   } finally {
     await backend.close();
   }

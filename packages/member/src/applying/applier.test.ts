@@ -20,6 +20,7 @@ function applierOf(clock: Clock, stateMachine: StateMachine, waiter?: Waiter<App
     appliedTerm: 1,
     backend: { isOverfull: false },
     discardUncommitted: () => undefined,
+    commitSoon: () => undefined,
   };
   const requests = {
     proposals: { take: () => waiter, takeLateAuthor: () => undefined },

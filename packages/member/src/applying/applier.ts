@@ -1,5 +1,6 @@
 import { KvError } from "@quorate/api";
 import { budgets, CorruptError, Fifo, invariant, type LogIndex, sleepOn, type Term, TurnBudget } from "@quorate/base";
+import { changesOnlyKeys } from "@quorate/datadir";
 import { EntryType, type Entry } from "@quorate/raft";
 import {
   type LongChange,
@@ -283,6 +284,7 @@ export class Applier {
   #applyNormal(entry: Entry): void {
     if (entry.data.length === 0) {
       this.#stateMachine.advance(entry.index, entry.term);
+      this.#context.storage.commitSoon();
       // A leader writes an empty entry at the start of its term. Forged ones may follow.
       if (entry.term > this.#appliedTerm) this.#effects.push({ kind: "leaderEntryApplied", term: entry.term });
       return;
@@ -293,6 +295,7 @@ export class Applier {
     } catch (error) {
       throw new CorruptError("raft log", `entry ${entry.index} cannot be decoded`, { cause: error });
     }
+    if (!changesOnlyKeys(request)) this.#context.storage.commitSoon();
     const waiter = this.#waiters.requests.proposals.take(request.origin, request.serial);
     let result: ApplyResult | LongChange;
     this.#times?.before(request.kind);
@@ -336,6 +339,7 @@ export class Applier {
 
   #applyChange(entry: Entry): void {
     const { index } = entry;
+    this.#context.storage.commitSoon();
     for (const change of this.#changes.apply(this.#stateMachine, entry)) {
       this.#effects.push({ kind: "membersChanged", index, change });
       this.listener?.onMembersChanged(index, change);

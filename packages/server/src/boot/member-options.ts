@@ -69,6 +69,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     snapshotFilesMax: config.maxSnapshots,
     walFilesMax: config.maxWals,
     backendBatchMs: config.backendBatchIntervalMs,
+    keyBatchMs: config.keyBatchIntervalMs,
     backendBatchLimit: config.backendBatchLimit,
     compactionBatchLimit: config.compactionBatchLimit,
     compactionSleepMs: config.compactionSleepIntervalMs,

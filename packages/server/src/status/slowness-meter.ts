@@ -33,10 +33,7 @@ const late = { ms: 16, keptMs: 2000 } as const;
 const waitLimits = { count: 64, slowMs: late.ms, totalMs: 1000 } as const;
 /** Limits for fsyncs of the WAL. A healthy disk needs up to 10 ms. The total is most of an election timeout. */
 const walLimits = { count: 32, slowMs: 32, totalMs: 750 } as const;
-/**
- * Limits for database commits. They are rarer and larger, and delay nothing until they take several intervals of
- * 100 ms.
- */
+/** Limits for database commits. They are rarer and larger, and no write waits for a single one. */
 const databaseLimits = { ...walLimits, count: 12, slowMs: 250 } as const;
 /** How often each operation may have to wait for the event loop. */
 const turns = { wal: 4, database: 10, network: 3 } as const;

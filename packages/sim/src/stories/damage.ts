@@ -44,7 +44,7 @@ export async function damage(
 ): Promise<boolean> {
   await site.settle();
   await judge.write();
-  await site.sleep(2 * site.plan.backendBatchMs);
+  await site.commitDatabases();
   if (!machines.every(({ isUp }) => isUp)) return false;
   const victims = machines.map((machine) => {
     const tool = toolOn(site, machine);

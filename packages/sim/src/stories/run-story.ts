@@ -66,7 +66,7 @@ class StoryRun {
       await simulateInit(site, { seedPeers: initialMembers });
     }
     await this.#settleAndWrite();
-    await site.sleep(2 * site.plan.backendBatchMs);
+    await site.commitDatabases();
     const bytes = backupOf(site.machine("m1"));
     const writes = this.#judge.promised;
     if (beginning === "grown") {

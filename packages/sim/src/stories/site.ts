@@ -19,6 +19,8 @@ const restartMs = 1500;
 /** If the members have not settled after this time, they wait for something. */
 const patienceMs = 8 * electionMs;
 const pollMs = 50;
+/** A follower has applied an entry after this time, and a commit takes no longer. */
+const commitMs = 100;
 /** Above the numbers of the machines, and below those of the outsiders. */
 const workstationNumber = 30;
 
@@ -189,6 +191,13 @@ export class Site implements NodeWorld {
 
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.scheduler.after(ms * 1000, EventKind.script, undefined, resolve));
+  }
+
+  /** Lets the database of each running member store all applied entries. */
+  async commitDatabases(): Promise<void> {
+    await this.sleep(commitMs);
+    for (const { member } of this.machines) if (member !== undefined) void this.succeeds(member.storage.commit());
+    await this.sleep(commitMs);
   }
 
   /** Returns whether `isDone` has held within the time. */

@@ -57,7 +57,7 @@ export const startActions: Readonly<
   // The backup may be of a branch that other machines have never belonged to.
   "init-from-latest": async (context) => {
     const { site, machine } = context;
-    await site.sleep(2 * site.plan.backendBatchMs);
+    await site.commitDatabases();
     const bytes = machine.isReady ? backupOf(machine) : undefined;
     return (
       bytes !== undefined && (await initialize(true)({ ...context, backup: { bytes, writes: machine.past.writes } }))

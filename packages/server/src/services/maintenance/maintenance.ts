@@ -40,6 +40,8 @@ export function registerMaintenance(
   const status = (): StatusResponse => {
     const { backend } = member.storage;
     const { downgrade } = member.stateMachine;
+    // Scripts compare the sizes before and after their writes.
+    backend.commitPostponed();
     return {
       header: headers.now(),
       version: member.version,
