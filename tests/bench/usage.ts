@@ -56,6 +56,12 @@ export function usageOf(pids: readonly number[]): Usage {
   };
 }
 
+/** Reads how many bytes the processes have given to the disk so far. Each changed page counts once for each fsync. */
+export function writtenBytesOf(pids: readonly number[]): number {
+  const texts = pids.flatMap((pid) => readOfProcessTree(pid, "io"));
+  return texts.reduce((sum, text) => sum + Number(/^write_bytes: (\d+)/m.exec(text)?.[1]), 0);
+}
+
 /** Reads the exact CPU time of the threads that run now. */
 export function threadMicrosOf(pids: readonly number[]): number {
   const stats = pids.flatMap((pid) => readOfThreads(pid, "schedstat"));

@@ -1,8 +1,11 @@
 /** The loads of most clusters: nearly idle, just started, with TLS, and with a few requests at a time. */
+import { randomBytes } from "node:crypto";
+import { encodePutRequest, KVMethods, newPutRequest } from "@quorate/api";
 import { pause, realBinary } from "../../support/index.ts";
 import { checkHashes } from "../answers.ts";
 import { runLoad } from "../load.ts";
-import { threadMicrosOf, usageOf } from "../usage.ts";
+import { callDuring } from "../paced-calls.ts";
+import { threadMicrosOf, usageOf, writtenBytesOf } from "../usage.ts";
 import { type Started, startCluster, type Trial } from "./clusters.ts";
 import { startApiServer, writeConfigMaps, writesEach } from "./kubernetes.ts";
 
@@ -34,6 +37,14 @@ async function put({ cluster }: Started, requests: number): Promise<void> {
   if (errors > 0) throw new Error(`${errors} of ${requests} puts failed`);
 }
 
+/** Adds up the fsyncs in the metrics of all members. A commit of the database has two. */
+async function fsyncsOf(endpoints: readonly string[]): Promise<number> {
+  const texts = await Promise.all(endpoints.map(async (url) => await (await fetch(`${url}/metrics`)).text()));
+  const countOf = (text: string, name: string): number =>
+    Number(new RegExp(`^etcd_disk_${name}_duration_seconds_count (.+)$`, "m").exec(text)?.[1]);
+  return texts.reduce((sum, text) => sum + countOf(text, "wal_fsync") + 2 * countOf(text, "backend_commit"), 0);
+}
+
 async function idle(trial: Trial): Promise<Figures> {
   const { cluster, pids } = await startCluster(trial);
   const startedMs = performance.now();
@@ -56,6 +67,36 @@ async function firstPuts(trial: Trial): Promise<Figures> {
   return await cpuOf(started, requests, () => put(started, requests));
 }
 
+/** Sends ten puts each second, of which every fourth has 4.5 kB, and counts what reaches the disks for each. */
+async function diskWrites(trial: Trial): Promise<Figures> {
+  const { cluster, pids } = await startCluster(trial);
+  const putFor = async (seconds: number): Promise<number> => {
+    const { tookMs, errors } = await callDuring(pause(seconds * 1000 * trial.scale), {
+      urls: cluster.endpoints,
+      perSecond: 10,
+      timeoutMs: 10_000,
+      method: KVMethods.put,
+      requestAt: (i) =>
+        encodePutRequest({
+          ...newPutRequest(),
+          key: Buffer.from(`key-${i % 50}`),
+          value: randomBytes(i % 4 === 0 ? 4500 : 500),
+        }),
+    });
+    if (errors.length > 0) throw new Error(`${errors.length} puts failed`, { cause: errors[0] });
+    return tookMs.length;
+  };
+  const totals = async (): Promise<[bytes: number, fsyncs: number]> => [
+    writtenBytesOf(pids),
+    await fsyncsOf(cluster.endpoints),
+  ];
+  await putFor(10);
+  const [bytesBefore, fsyncsBefore] = await totals();
+  const count = await putFor(60);
+  const [bytes, fsyncs] = await totals();
+  return { "written kB": (bytes - bytesBefore) / count / 1000, fsyncs: (fsyncs - fsyncsBefore) / count };
+}
+
 async function kubernetes(trial: Trial): Promise<Figures> {
   const started = await startCluster(trial, { tls: ["peers", "clients"] });
   const api = await startApiServer(trial, realBinary("kube-apiserver") as string, started.secureUrls);
@@ -69,5 +110,6 @@ export type Workloads = Readonly<Record<string, (trial: Trial) => Promise<Figure
 export const lightWorkloads: Workloads = {
   idle,
   "first-puts": firstPuts,
+  disk: diskWrites,
   kubernetes,
 };
