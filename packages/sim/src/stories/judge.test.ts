@@ -151,3 +151,11 @@ test("a spare must return without help if its only voter has kept its address", 
   };
   expect(await endingOf("one start; grow; wait", "wait", dropMessages)).toBe("healing");
 });
+
+test("two copies of three voters wait if only a standby has an entry that both may have acknowledged", async () => {
+  expect(await endingOf("standby start; put-back m2 copy-1 without m1; put-back m3 copy-1")).toBe("advised");
+});
+
+test("one copy of three voters must not stall a cluster with a standby", async () => {
+  expect(await endingOf("standby start; put-back m2 copy-1 without m1; wait", "wait", cutAllLinks)).toBe("stuck");
+});

@@ -246,8 +246,8 @@ export class Judge {
     const electable = this.#site.members.filter((one) => !isLearnerForAll(one, this.#site.members));
     const isHeld = (key: string): boolean => electable.some(({ past }) => past.writes.includes(key));
     if (!this.promised.every(isHeld)) return false;
-    // A copy cannot know that the entries which another member has reported, and has lost since, were never acknowledged.
-    const hasLostReported = this.#site.members.every((one) => one.isUp && endOfLog(one) < this.#longest);
+    // A copy cannot know that the entries which another member has reported, and no voter has, were never acknowledged.
+    const hasLostReported = electable.every((one) => one.isUp && endOfLog(one) < this.#longest);
     if (hasLostReported && kinds.filter((kind) => kind === "copied").length > 1) return false;
     return !this.hasForked && areFewLost(kinds) && areFewLost(kinds.filter((_, at) => joined[at]?.isReserve === false));
   }

@@ -45,13 +45,10 @@ function stragglers(site: Site): StoryMachine[] {
 
 /** Of two machines with the directory of one member, the operator keeps the one that serves. */
 function retireDuplicates({ machines }: Site): void {
-  for (const old of machines) {
-    const pair = old.successor === undefined ? [] : [old, old.successor];
-    const serving = pair.find(({ isReady }) => isReady);
-    const refused = pair.find(
-      ({ advice, isReady }) => !isReady && /also runs at|Keep this machine off/.test([...advice].join()),
-    );
-    if (serving === undefined || refused === undefined) continue;
+  for (const refused of machines) {
+    if (refused.isReady || !/also runs at|Keep this machine off/.test([...refused.advice].join())) continue;
+    const serving = machines.find(({ isReady, memberName }) => isReady && memberName === refused.memberName);
+    if (serving === undefined) continue;
     serving.isAbandoned = false;
     refused.isAbandoned = true;
   }

@@ -86,6 +86,7 @@ test.each([
   "grown start; roll-back-silently m1 copy-0; move m3; boot m3",
   "one start; grow; move m1 without m2; boot m1",
   "standby start; move m4; drill m2; keep m4",
+  "one start; move m1; boot m1 without m2; readdress m2; neighbour m2",
 ])("the story '%s' loses no write", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: expect.stringMatching(/served|advised/) });
 });
