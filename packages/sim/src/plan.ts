@@ -135,6 +135,8 @@ export interface RunPlan {
   readonly walSegmentBytes: number;
   readonly walThreadBytesMin: number;
   readonly backendBatchMs: number;
+  /** 0 stands for `--backend-batch-interval`, with which keys wait no longer than other changes. */
+  readonly keyBatchMs: number;
   readonly backendBatchLimit: number;
   readonly learnersMax: number;
   /** See `MemberOptions`. Only with it can most disks be wiped and then bootstrap a second cluster. */
@@ -266,6 +268,7 @@ export function drawPlan(request: SeedRunRequest): RunPlan {
     walSegmentBytes: random.pick([4096, 16_384, 64_000, 64_000_000]),
     walThreadBytesMin: new RandomStream(request.seed, "plan log thread").pick([0, 150, 256 * 1024]),
     backendBatchMs: random.pick([10, 100, 100, 1000]),
+    keyBatchMs: new RandomStream(request.seed, "plan key batch").pick([0, 0, 2000, 60_000]),
     backendBatchLimit: random.pick([5, 100, 10_000]),
     learnersMax: random.pick([1, 2]),
     bootstrapsWithMajority:

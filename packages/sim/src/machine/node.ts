@@ -210,8 +210,7 @@ export class SimNode implements Host {
       walSegmentBytes: plan.walSegmentBytes,
       walThreadBytesMin: plan.walThreadBytesMin,
       backendBatchMs: plan.backendBatchMs,
-      // As the defaults of 100 ms and 2 s.
-      keyBatchMs: 20 * plan.backendBatchMs,
+      keyBatchMs: plan.keyBatchMs,
       backendBatchLimit: plan.backendBatchLimit,
       memory: { ...largestLimits, pageCache: 4 * 1024 * 1024 },
       quotaBytes: 0,

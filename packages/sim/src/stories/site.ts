@@ -29,6 +29,7 @@ const planOf = (seed: number, rejoin: boolean): RunPlan => ({
   ...drawPlan({ seed }),
   ...{ rejoin, electionMs, preVote: true, learnersMax: 1, memberAddPolicy: "learner-first", leaseCheckpointMs: 0 },
   bootstrapsWithMajority: false,
+  keyBatchMs: 2000,
   ...{ walSegmentBytes: 64_000, backendBatchMs: 100, backendBatchLimit: 10_000, syncUs: 300, syncJitterUs: 500 },
   ...{ latencyUs: 300, latencyJitterUs: 500, turnUs: 20, turnJitterUs: 30, timerJitterUs: 1000, driftPpm: 0 },
 });
@@ -196,8 +197,10 @@ export class Site implements NodeWorld {
   /** Lets the database of each running member store all applied entries. */
   async commitDatabases(): Promise<void> {
     await this.sleep(commitMs);
-    for (const { member } of this.machines) if (member !== undefined) void this.succeeds(member.storage.commit());
-    await this.sleep(commitMs);
+    const commits = this.machines.flatMap(({ member }) =>
+      member ? this.succeeds(member.storage.commit(), commitMs) : [],
+    );
+    await Promise.all([...commits, this.sleep(commitMs)]);
   }
 
   /** Returns whether `isDone` has held within the time. */
