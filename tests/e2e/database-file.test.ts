@@ -1,5 +1,5 @@
 /** People use `member/snap/db` as a backup, although a member commits it later than its WAL. */
-import { cpSync } from "node:fs";
+import { cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
@@ -103,6 +103,15 @@ test("a plan for several machines advises one file with all writes, or the datab
   expect(await keysAfterRestore(whole)).toEqual(["early", "late"]);
   cpSync(file, alone);
   expect(await keysAfterRestore(alone, "--skip-hash-check")).toEqual(["early"]);
+});
+
+test("a WAL that cannot be read stops a restore, but not the status of the database", slow, async () => {
+  const file = await killedDatabase();
+  mkdirSync(join(file, "../../wal/0000000000000001-0000000000000009.wal"));
+  const stderr = expect.stringContaining("may have later writes, but cannot be read");
+  expect(await utl("snapshot", "status", file)).toMatchObject({ code: 0, stderr });
+  const target = `--data-dir=${join(scopeOfTest().dir(), "restored")}`;
+  expect(await utl("snapshot", "restore", file, "--skip-hash-check", target)).toMatchObject({ code: 1, stderr });
 });
 
 test("init --from takes the later writes from the WAL too", slow, async () => {

@@ -51,7 +51,7 @@ function needText(options: MemberOptions, need: WaitReason, reports: readonly Re
     case "salvage":
       return "This member was removed, but its files hold writes that the cluster lacks. `quorateutl salvage` makes a backup of them. To join without them, move the data directory away.";
     case "salvage-damaged":
-      return `This member had stopped serving in a split brain, so its damaged files may hold writes that the cluster lacks. \`${doctorCommand(options)}\` tells how to save them. To join without them, move the data directory away.`;
+      return `This member had stopped serving in a split brain, so its damaged files may hold writes that the cluster lacks. \`${doctorCommand(options)}\` shows what can be saved. To join without them, move the data directory away.`;
     case "one-cluster":
       return `The seed peers belong to ${need.clusters.length} clusters: ${clustersText(need.clusters)}. Stop the one that you do not want, or correct --peers.`;
     case "own-member":

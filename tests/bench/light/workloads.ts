@@ -67,7 +67,7 @@ async function firstPuts(trial: Trial): Promise<Figures> {
   return await cpuOf(started, requests, () => put(started, requests));
 }
 
-/** Sends ten puts each second, of which every fourth has 4.5 kB, and counts what reaches the disks for each. */
+/** Sends ten puts each second, of which every fourth has 4.5 kB, and counts the bytes and fsyncs for each. */
 async function diskWrites(trial: Trial): Promise<Figures> {
   const { cluster, pids } = await startCluster(trial);
   const putFor = async (seconds: number): Promise<number> => {

@@ -6,6 +6,7 @@ import { CorruptError, type Disk, DiskError, silentLogger } from "@quorate/base"
 import { countLaterWrites, type RestorePorts, salvageBackup } from "@quorate/datadir";
 import { NodeClock } from "@quorate/platform";
 import { CommandError, Exit, type Io } from "../io.ts";
+import { diskText } from "../system-words.ts";
 import { toRestoreError } from "./restore-text.ts";
 
 /** A database consists of whole pages, and so of whole sectors. A snapshot has a checksum after them. */
@@ -29,7 +30,13 @@ export interface LaterWrites {
   readonly advice: string;
 }
 
-/** Returns undefined unless `path` is the database of a member, and the WAL next to it has later writes. */
+const aloneAdvice = "To use only the database, copy it into another folder.";
+
+/**
+ * Returns undefined unless `path` is the database of a member, and the WAL next to it has later writes.
+ *
+ * @throws CommandError if that WAL cannot be read.
+ */
 export async function findLaterWrites(disk: Disk, path: string): Promise<LaterWrites | undefined> {
   if (!isMemberDatabase(path)) return undefined;
   const walDir = resolve(path, "../../wal");
@@ -41,12 +48,14 @@ export async function findLaterWrites(disk: Disk, path: string): Promise<LaterWr
     return {
       walDir,
       text: `${path} lacks ${count === 1 ? "1 write" : `${count} writes`} that the WAL next to it has`,
-      advice: `To get one file with all writes, run \`${salvage}\`. To use only the database, copy it into another folder.`,
+      advice: `To get one file with all writes, run \`${salvage}\`. ${aloneAdvice}`,
     };
   } catch (error) {
     // The command opens the database next, and explains what is wrong with it.
     if (error instanceof CorruptError || (error instanceof DiskError && error.path === path)) return undefined;
-    throw error;
+    if (!(error instanceof DiskError)) throw error;
+    const text = `the WAL next to ${path} may have later writes, but cannot be read: ${diskText(error)}`;
+    throw new CommandError(Exit.error, text, aloneAdvice);
   }
 }
 

@@ -49,15 +49,21 @@ function checksumObstacles(disk: Disk, path: string): RestoreObstacle[] {
   }
 }
 
+async function walWarnings(disk: Disk, path: string): Promise<string[]> {
+  try {
+    const later = await findLaterWrites(disk, path);
+    return later === undefined ? [] : [`${later.text}; a restore from this path adds them`];
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return [error.message];
+  }
+}
+
 /** Returns the warnings about a file whose pages are intact. @throws CommandError if it cannot be restored. */
 export async function checkRestorable(disk: Disk, path: string): Promise<string[]> {
   const obstacles = checksumObstacles(disk, path);
   if (obstacles[0]?.level !== "error") obstacles.push(...(await contentObstacles(disk, path)));
   const fatal = obstacles.find(({ level }) => level === "error");
   if (fatal !== undefined) throw new CommandError(Exit.error, fatal.text);
-  const later = await findLaterWrites(disk, path);
-  return [
-    ...obstacles.map(({ text }) => text),
-    ...(later ? [`${later.text}; a restore from this path adds them`] : []),
-  ];
+  return [...obstacles.map(({ text }) => text), ...(await walWarnings(disk, path))];
 }
