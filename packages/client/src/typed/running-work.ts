@@ -2,7 +2,7 @@
  * Tells whether the work of `lead` or `withLock` waits for a call. Such a call must not wait for that work in turn.
  *
  * V8's asynchronous stack trace lists the functions that await the current one, and costs nothing until it is read.
- * `AsyncLocalStorage` would slow down each promise of a process as long as it leads, in all versions before Node 24.
+ * `AsyncLocalStorage` would also mark a call that the work has only started, such as one in its timer.
  */
 import { sleep, type Time } from "../time.ts";
 
