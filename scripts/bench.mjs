@@ -65,6 +65,7 @@ With --busy, three warm members get 100 puts per second, of 1 kB and then of 50 
   nice-loops        next to four busy loops for each core, at nice 10
   loops             next to four busy loops for each core, at the priority of the members
   many-loops        the same with eight loops for each core
+  starved           the same with sixteen loops for each core
   equal-shares      next to four loops for each core; each loop and each member has its own scheduling group
 
 Leases, if --only names them. The results also show the longest turn of Quorate's event loop, in

@@ -60,5 +60,6 @@ export const busyWorkloads: Workloads = {
   "nice-loops": (trial) => nextToLoops(trial, { perCore: 4, nice: 10 }),
   loops: (trial) => nextToLoops(trial, { perCore: 4 }),
   "many-loops": (trial) => nextToLoops(trial, { perCore: 8 }),
+  starved: (trial) => nextToLoops(trial, { perCore: 16 }),
   "equal-shares": (trial) => nextToLoops(trial, { perCore: 4, ownSession: true }),
 };
