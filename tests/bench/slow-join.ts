@@ -58,6 +58,9 @@ async function measure(scope: Scope, server: string): Promise<object> {
 
 export async function runSlowJoin({ servers }: { readonly servers: readonly string[] }): Promise<readonly object[]> {
   if (!canHaveOwnNetwork) throw new Error("--slow-join needs root on Linux, and the commands ip and tc");
+  const other = servers.find((server) => server !== "quorate" && !server.startsWith("etcd"));
+  if (other !== undefined)
+    throw new Error(`--slow-join cannot run ${other}; run the benchmark in the clone of that build`);
   const results: object[] = [];
   for (const server of servers) {
     const scope = new Scope();
