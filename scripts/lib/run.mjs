@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 
 // Each script imports this file.
 const [major, minor] = process.versions.node.split(".").map(Number);
-if (major < 26 || (major === 26 && minor < 4)) {
-  console.error(`Quorate needs Node 26.4 or later, but this is Node ${process.versions.node}.`);
+if (major < 26 || (major === 26 && minor < 15)) {
+  console.error(`Quorate needs Node 26.15 or later, but this is Node ${process.versions.node}.`);
   process.exit(1);
 }
 

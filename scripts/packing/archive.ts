@@ -20,7 +20,7 @@ function readArguments(): { root: string; folder: string; nodeFolder: string | u
   }
 }
 
-/** @param range of `engines` in package.json, such as `>=26.4`. */
+/** @param range of `engines` in package.json, such as `>=26.15`. */
 function chooseNode(folder: string | undefined, range: string): NodeBuild {
   try {
     const node = folder === undefined ? runningNode() : unpackedNode(folder);

@@ -7,7 +7,7 @@ export interface NodeBuild {
   readonly licence: string;
   /** Such as `linux-arm64`, with the names of `process.platform` and `process.arch`. */
   readonly system: string;
-  /** Such as `26.4.0`. */
+  /** Such as `26.15.1`. */
   readonly version: string;
 }
 

@@ -14,7 +14,7 @@ export async function buildImage(host: Host, tag: string): Promise<void> {
     mkdir "$HOME/base"; cd "$HOME/base"
     mkdir -p usr/bin usr/lib etc root; mkdir -m 1777 tmp; ln -s usr/bin bin
     echo root:x:0:0::/root:/bin/sh > etc/passwd
-    cp '${node}' $(which sh env install flock) usr/bin
+    cp '${node}' $(which sh env install) usr/bin
     cp --parents $(ldd usr/bin/* | grep -o '[[:space:]]/[^ ]*' | sort -u) .
     cp -r "$(dirname "$(realpath "$(which npm)")")/.." usr/lib/npm; ln -s ../lib/npm/bin/npm-cli.js usr/bin/npm
     printf 'offline=true\\nregistry=%s\\n' '${registry}' > root/.npmrc

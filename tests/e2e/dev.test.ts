@@ -110,6 +110,17 @@ test("the commands that npm start suggests work in another folder, without the P
   await paste(`exec ${restart}`).waitForOutput(/ready to serve/);
 });
 
+test.each(["scripts/start.mjs", "packages/cli/bin/quorate.mjs"])("%s refuses Node 26.4 and 26.14", async (script) => {
+  for (const version of ["26.4.0", "26.14.9"]) {
+    const pretend = `data:text/javascript,Object.defineProperty(process.versions, "node", { value: "${version}" })`;
+    expect(await runProgram(process.execPath, ["--import", pretend, join(repositoryRoot, script)])).toEqual({
+      code: 1,
+      stdout: "",
+      stderr: `Quorate needs Node 26.15 or later, but this is Node ${version}.\n`,
+    });
+  }
+});
+
 test.each(["scripts/start.mjs", "scripts/test.mjs", "packages/cli/bin/quoratectl.mjs"])(
   "on Node 24, %s names the version that it needs",
   async (script) => {
@@ -117,7 +128,7 @@ test.each(["scripts/start.mjs", "scripts/test.mjs", "packages/cli/bin/quoratectl
     expect(await runProgram(node, [join(repositoryRoot, script)])).toEqual({
       code: 1,
       stdout: "",
-      stderr: expect.stringMatching(/^Quorate needs Node 26.4 or later, but this is Node 24\S+\n$/),
+      stderr: expect.stringMatching(/^Quorate needs Node 26.15 or later, but this is Node 24\S+\n$/),
     });
   },
 );

@@ -1,18 +1,18 @@
-import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { Scope, ServerCluster, type ServerMember } from "../support/index.ts";
 import { openNotifySocket } from "../support/notify-socket.ts";
+import { hasPerl, isLinux } from "../support/system.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
 
-describe.skipIf(spawnSync("perl", ["-e", "1"]).status !== 0)("under systemd", () => {
-  test("a unit of etcd with Type=notify learns that the member is ready, and does not stop it after 90 s", async () => {
+describe.runIf(isLinux && hasPerl)("under systemd", () => {
+  test("a unit of etcd with Type=notify learns that the member is ready, on a machine without any command", async () => {
     const { path: socket, systemd } = await openNotifySocket(scope);
     const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1 });
     const [member] = cluster.members as [ServerMember];
-    member.env = { ...member.env, NOTIFY_SOCKET: socket };
+    member.env = { ...member.env, NOTIFY_SOCKET: socket, PATH: "/nothing" };
     cluster.startAll();
     await cluster.ready();
     // systemd ignores a message from any other process.

@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Client, utf8Encode } from "@quorate/client";
 import { afterEach, describe, expect, test } from "vitest";
+import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
 import {
   freePorts,
   ownBinary,
@@ -47,7 +48,7 @@ async function single(dataDir: string) {
 const serves = /ready to serve client requests/;
 
 describe.runIf(process.platform === "linux").each([
-  { system: "Linux without commands", nodeOptions: ["--no-deprecation"], env: { PATH: "/nothing" } },
+  { system: "Linux without node:ffi", nodeOptions: ["--no-experimental-ffi"], env: { PATH: "/nothing" } },
   { system: "a simulated Windows", nodeOptions: asWindows, env: {} },
 ])("on $system", ({ system, nodeOptions, env }) => {
   const start = (flags: string[]) =>
@@ -148,16 +149,46 @@ test.runIf(canUnshare)(
 
 const etcd = realBinary("etcd-3.6");
 
-test.runIf(etcd !== undefined)("where flock exists, a member keeps etcd out of its data directory", async () => {
+test.runIf(etcd !== undefined)("a member without any command keeps etcd out of its data directory", async () => {
   const dataDir = join(scope.dir("systems"), "data");
   const a = await single(dataDir);
   const b = await single(dataDir);
-  const ours = scope.spawn({ name: "member", command: process.execPath, args: [ownBinary("quorate"), ...a.flags] });
+  const ours = scope.spawn({
+    name: "member",
+    command: process.execPath,
+    args: [ownBinary("quorate"), ...a.flags],
+    env: { PATH: "/nothing" },
+  });
   await ours.waitForOutput(serves);
   const theirs = scope.spawn({ name: "etcd", command: etcd as string, args: b.flags });
   await theirs.waitForOutput(/db file is flocked by another process/, 40_000);
   expect(theirs.output).not.toMatch(serves);
 });
+
+test.runIf(process.platform === "linux" && hasRelease(previousRelease))(
+  "a member and one of the previous release keep each other out, also if that one has no command",
+  { timeout: 600_000 },
+  async () => {
+    const [present, previous] = [ownBinary("quorate"), await buildRelease(scope, previousRelease)];
+    const dataDir = join(scope.dir("systems"), "data");
+    const [a, b] = [await single(dataDir), await single(dataDir)];
+    for (const env of [{}, { PATH: "/nothing" }]) {
+      const start = (program: string, flags: string[]) =>
+        scope.spawn({ name: "member", command: process.execPath, args: [program, ...flags], env });
+      for (const [one, other] of [
+        [present, previous],
+        [previous, present],
+      ]) {
+        const first = start(one, a.flags);
+        await first.waitForOutput(serves);
+        const second = start(other, b.flags);
+        expect((await second.waitForExit()).code).toBe(1);
+        expect(second.output).toContain("is in use by another process");
+        await first.kill();
+      }
+    }
+  },
+);
 
 test("of two members that start in a new data directory at the same moment, one runs and keeps its writes", async () => {
   const dataDir = join(scope.dir("systems"), "data");

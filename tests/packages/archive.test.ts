@@ -33,7 +33,7 @@ function unpackedNode(changes: Record<string, string | Buffer | undefined>): str
     "bin/node": headers["linux-arm64"],
     LICENSE: "the licence of that Node",
     "include/node/config.gypi": '{ "variables": { "node_shared": "false", "node_shared_zlib": "false" } }',
-    "include/node/node_version.h": versionHeader(26, 10, 0),
+    "include/node/node_version.h": versionHeader(26, 16, 0),
     ...changes,
   };
   for (const [name, content] of Object.entries(files)) {
@@ -50,7 +50,7 @@ test.each(Object.entries(headers))(
   async (system, header) => {
     const out = scope.dir();
     const { code, stdout, stderr } = await dist("--node", unpackedNode({ "bin/node": header }), out);
-    expect([code, stderr]).toEqual([0, "It contains Node v26.10.0.\n"]);
+    expect([code, stderr]).toEqual([0, "It contains Node v26.16.0.\n"]);
     expect(basename(stdout.trim())).toBe(`quorate-${version}-${system}.tar.gz`);
     await runProgram("tar", ["-xzf", stdout.trim(), "-C", out, "--strip-components=1"]);
     expect(readFileSync(join(out, "lib/node"))).toEqual(header);
@@ -65,7 +65,7 @@ test.each([
   ["no licence", { LICENSE: undefined }, "has no LICENSE file"],
   ["shared libraries", { "include/node/config.gypi": '{ "node_shared_zlib": "true" }' }, "(node_shared_zlib)"],
   ["no version", { "include/node/node_version.h": "" }, "names no version"],
-  ["an old version", { "include/node/node_version.h": versionHeader(26, 3, 0) }, "is Node 26.3.0, but Quorate needs"],
+  ["an old version", { "include/node/node_version.h": versionHeader(26, 14, 1) }, "is Node 26.14.1, but Quorate needs"],
 ])("a Node with %s is refused, and no archive is written", async (_, changes, message) => {
   const out = scope.dir();
   expect(await dist("--node", unpackedNode(changes), out)).toMatchObject({

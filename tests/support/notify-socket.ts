@@ -5,7 +5,7 @@ import type { Scope } from "./scope.ts";
 /** Prints each datagram that arrives at a unix socket in one line, with the process that sent it. */
 const receiver = `
   use IO::Socket::UNIX;
-  my $socket = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $ARGV[0]) or die "$ARGV[0]: $!";
+  my $socket = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => $ARGV[0] =~ s/^\\@/\\0/r) or die "$ARGV[0]: $!";
   setsockopt($socket, SOL_SOCKET, Socket::SO_PASSCRED(), 1) or die $!;
   $| = 1;
   print "listening\\n";
@@ -18,8 +18,10 @@ const receiver = `
   }`;
 
 /** Listens as systemd does for a unit with `Type=notify`. `path` is the value for NOTIFY_SOCKET. Needs Perl and Linux. */
-export async function openNotifySocket(scope: Scope): Promise<{ readonly path: string; readonly systemd: Program }> {
-  const path = join(scope.dir("systemd"), "notify");
+export async function openNotifySocket(
+  scope: Scope,
+  path: string = join(scope.dir("systemd"), "notify"),
+): Promise<{ readonly path: string; readonly systemd: Program }> {
   const systemd = scope.spawn({ name: "systemd", command: "perl", args: ["-e", receiver, path] });
   await systemd.waitForOutput(/listening/);
   return { path, systemd };

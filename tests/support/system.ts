@@ -7,3 +7,4 @@ export const isLinux: boolean = process.platform === "linux";
 export const isPosix: boolean = process.platform !== "win32";
 
 export const hasFlock: boolean = isLinux && spawnSync("flock", ["--help"]).error === undefined;
+export const hasPerl: boolean = spawnSync("perl", ["-e", "1"]).status === 0;

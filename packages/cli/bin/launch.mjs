@@ -10,8 +10,8 @@
  */
 export async function launch(name) {
   const [major, minor] = process.versions.node.split(".").map(Number);
-  if (major < 26 || (major === 26 && minor < 4)) {
-    process.stderr.write(`Quorate needs Node 26.4 or later, but this is Node ${process.versions.node}.\n`);
+  if (major < 26 || (major === 26 && minor < 15)) {
+    process.stderr.write(`Quorate needs Node 26.15 or later, but this is Node ${process.versions.node}.\n`);
     process.exit(1);
   }
   // An import of these modules would also load everything that they load on demand.

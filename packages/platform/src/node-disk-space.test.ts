@@ -4,13 +4,9 @@ import { NodeDisk } from "./node-disk.ts";
 
 vi.mock("node:fs", async (original) => ({ ...(await original()), statfsSync: vi.fn(), readFileSync: vi.fn() }));
 
-test.each([
-  [{ bsize: 2 ** 20, frsize: 4096 }, 40_960],
-  [{ bsize: 512, frsize: 0 }, 5120],
-  [{ bsize: 512 }, 5120],
-])("ten free blocks with the sizes %j are %i bytes", (sizes, bytes) => {
-  vi.mocked(statfsSync).mockReturnValue({ bavail: 10, ...sizes });
-  expect(new NodeDisk().freeBytes("/data")).toBe(bytes);
+test("free blocks are counted in fragments, also if the preferred size of a write is larger", () => {
+  vi.mocked(statfsSync).mockReturnValue({ bavail: 10, bsize: 2 ** 20, frsize: 4096 });
+  expect(new NodeDisk().freeBytes("/data")).toBe(40_960);
 });
 
 test("the free space of a file system that reports no size is unknown", () => {
@@ -32,6 +28,6 @@ test.each([
   vi.stubGlobal("process", { ...process, geteuid: () => user });
   onTestFinished(() => void vi.unstubAllGlobals());
   vi.mocked(readFileSync).mockImplementation(() => userMap ?? assert.fail("ENOENT"));
-  vi.mocked(statfsSync).mockReturnValue({ type, blocks: 1000, bfree: 50, bavail: 0, bsize: 1 });
+  vi.mocked(statfsSync).mockReturnValue({ type, blocks: 1000, bfree: 50, bavail: 0, frsize: 1 });
   expect(new NodeDisk().freeBytes("/data")).toBe(bytes);
 });

@@ -105,12 +105,12 @@ export class NodeDisk implements Disk {
   }
 
   freeBytes(path: string): number | undefined {
-    const stats: fs.StatsFs & { readonly frsize?: number } = run("statfs", path, () => fs.statfsSync(path));
+    const stats = run("statfs", path, () => fs.statfsSync(path));
     // ramfs, tmpfs without a limit and some file systems of FUSE report no size.
     if (stats.blocks === 0) return undefined;
     const blocks = typesWithReserve.includes(stats.type) && isRootOfHost() ? stats.bfree : stats.bavail;
-    // Blocks are counted in `frsize`, which older versions of Node lack. `bsize` can be much larger, as on virtiofs.
-    return blocks * (stats.frsize || stats.bsize);
+    // Blocks are counted in `frsize`. `bsize` can be much larger, as on virtiofs.
+    return blocks * stats.frsize;
   }
 
   oldestOperation(): DiskOperation | undefined {

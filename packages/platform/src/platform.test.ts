@@ -1,13 +1,12 @@
 import { spawnSync } from "node:child_process";
-import fs, { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { isBuiltin, syncBuiltinESMExports } from "node:module";
+import fs, { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describeDisk } from "@quorate/base/conformance";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { runInOwnProcess } from "../../../tests/support/own-process.ts";
 import { hasFlock, isLinux, isPosix } from "../../../tests/support/system.ts";
-import { runOnDescriptor } from "./descriptor-command.ts";
 import { NodeClock, NodeDisk, NodeRandom, processFacts } from "./index.ts";
 
 type WriteDone = (error: null, written: number) => void;
@@ -167,7 +166,7 @@ describe("the disk", () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  test.runIf(isLinux && isBuiltin("node:ffi")).each([
+  test.runIf(isLinux).each([
     ["without writing them", [], 0],
     ["with zeros if Node cannot call fallocate", ["--no-experimental-ffi"], 20],
   ])("allocate reserves blocks %s, and keeps the content", (_, nodeOptions, writtenMegabytes) => {
@@ -210,38 +209,16 @@ describe("the disk", () => {
       lock?.release();
       expect(disk.list(directory)).toEqual([]);
     }
-    // Files of earlier tests may still be closing. The pipes to a missing flock command close in a later turn.
+    // Files of earlier tests may still be closing.
     await expect.poll(() => processFacts().openDescriptors).toBeLessThanOrEqual(before ?? 0);
   });
 
-  test.runIf(isLinux)("if the flock command fails, locking a file fails", async () => {
-    writeFileSync(join(directory, "flock"), "#!/bin/sh\necho 'No locks available' >&2\nexit 1\n", { mode: 0o755 });
+  test.runIf(hasFlock)("the lock on a file needs no command, and lasts until the file is closed", async () => {
+    const disk = new NodeDisk();
+    const file = disk.open(path, "create");
     vi.stubEnv("PATH", directory);
-    const disk = new NodeDisk();
-    const file = disk.open(path, "create");
-    await expect(disk.lock(file)).rejects.toThrow(`lock ${path}: ENOLCK`);
-    file.close();
-  });
-
-  test.runIf(hasFlock)("files can be locked with the command of BusyBox, as in Alpine Linux", async () => {
-    const real = spawnSync("sh", ["-c", "command -v flock"], { encoding: "utf8" }).stdout.trim();
-    // BusyBox knows -n and -x, but no long options.
-    const script = `#!/bin/sh\ncase "$*" in *--*) echo "unrecognized option" >&2; exit 1;; esac\nexec ${real} "$@"\n`;
-    writeFileSync(join(directory, "flock"), script, { mode: 0o755 });
-    vi.stubEnv("PATH", `${directory}:${process.env["PATH"]}`);
-    const disk = new NodeDisk();
-    const file = disk.open(path, "create");
     expect(await disk.lock(file)).toBeDefined();
-    const second = disk.open(path, "write");
-    expect(await disk.lock(second)).toBeUndefined();
-    file.close();
-    second.close();
-  });
-
-  test.runIf(hasFlock)("the lock on a file excludes other processes until the file is closed", async () => {
-    const disk = new NodeDisk();
-    const file = disk.open(path, "create");
-    expect(await disk.lock(file)).toBeDefined();
+    vi.unstubAllEnvs();
     const attempt = (): number | null => spawnSync("flock", ["--nonblock", path, "true"]).status;
     expect(attempt()).toBe(1);
     file.close();
@@ -253,7 +230,7 @@ describe("the disk", () => {
     const file = disk.open(path, "create");
     // The lock remains on this descriptor after the command has ended.
     const theirs = openSync(path, "r");
-    expect(await runOnDescriptor("flock", ["--nonblock", "3"], theirs)).toMatchObject({ code: 0 });
+    expect(spawnSync("flock", ["--nonblock", "3"], { stdio: ["ignore", "ignore", "ignore", theirs] }).status).toBe(0);
     expect(await disk.lock(file)).toBeUndefined();
     file.close();
   });

@@ -1,68 +1,22 @@
-/**
- * Tells systemd that this process has started, or is ready.
- *
- * systemd waits for a datagram on a unix socket, and accepts it only from the process that it started. Node cannot create
- * such a socket. So Perl connects one, and passes it to this process over the channel for messages of a child process.
- * Node does not know this kind of socket and does not report it, but keeps it open as long as the channel.
- */
-import { spawn } from "node:child_process";
-import { appendFileSync, readdirSync, statSync, writeSync } from "node:fs";
+/** Tells systemd that this process has started, or is ready. */
+import { appendFileSync } from "node:fs";
 import { errorText, type Logger } from "@quorate/base";
+import { trySendDatagram } from "./libc.ts";
 
-/** The number of Linux's system call `sendmsg`, for which Perl has no function. */
-const sendmsgNumbers: Readonly<Record<string, number>> = {
-  x64: 46,
-  arm64: 211,
-  riscv64: 211,
-  loong64: 211,
-  arm: 296,
-  ia32: 370,
-  ppc64: 341,
-  s390x: 370,
-};
+const retryIntervalMs = 50;
+/** By default, systemd gives up a start after this time. */
+const fullQueueTimeoutMs = 90_000;
 
-/** Sends the socket with its inode number as the message, and waits until it is killed or the channel closes. */
-const passSocket = String.raw`
-  my ($path, $sendmsg) = @ARGV;
-  $path =~ s/^\@/\0/;
-  socket(S, AF_UNIX, SOCK_DGRAM, 0) && connect(S, pack_sockaddr_un($path)) or die "$!\n";
-  my $text = (stat S)[1] . "\n";
-  my $vector = pack("P L!", $text, length $text);
-  my $control = pack("L! i i i", length pack("L! i i i"), SOL_SOCKET, SCM_RIGHTS, fileno S);
-  my $message = pack("P i x![P] P L! P L! i x![P]", undef, 0, $vector, 1, $control, length $control, 0);
-  syscall(0 + $sendmsg, 0, $message, 0) > 0 or die "sendmsg: $!\n";
-  <STDIN>;`;
-
-function descriptorOfSocket(inode: unknown): number {
-  for (const name of readdirSync("/proc/self/fd")) {
-    const info = statSync(`/proc/self/fd/${name}`, { throwIfNoEntry: false });
-    if (info?.isSocket() === true && info.ino === inode) return Number(name);
+/** Sends one message. While systemd is busy, its queue can be full. Waiting in the call would stop the event loop. */
+async function send(socket: string, text: string): Promise<void> {
+  for (let waitedMs = 0; ; waitedMs += retryIntervalMs) {
+    const outcome = trySendDatagram(socket, text);
+    if (outcome === "done") return;
+    if (outcome === "unavailable") throw new Error("this process cannot use node:ffi");
+    if (outcome !== "EAGAIN") throw new Error(outcome);
+    if (waitedMs >= fullQueueTimeoutMs) throw new Error(`its queue was full for ${waitedMs / 1000} s`);
+    await new Promise((resolve) => setTimeout(resolve, retryIntervalMs));
   }
-  throw new Error("the socket did not arrive");
-}
-
-function send(socket: string, text: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const sendmsg = sendmsgNumbers[process.arch];
-    if (sendmsg === undefined) throw new Error(`not supported on ${process.arch}`);
-    const args = ["-MSocket", "-e", passSocket, "--", socket, String(sendmsg)];
-    const perl = spawn("perl", args, { stdio: ["ipc", "ignore", "pipe"] });
-    let said = "";
-    perl.stderr?.setEncoding("utf8").on("data", (part: string) => {
-      said += part;
-    });
-    perl.on("error", (error) => reject(new Error(`${error.message}; is Perl installed?`)));
-    perl.on("close", () => reject(new Error(said.trim())));
-    perl.once("message", (inode) => {
-      try {
-        writeSync(descriptorOfSocket(inode), text);
-        resolve();
-      } catch (error) {
-        reject(new Error(errorText(error)));
-      }
-      perl.kill();
-    });
-  });
 }
 
 interface ServiceState {

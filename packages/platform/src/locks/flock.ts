@@ -1,7 +1,7 @@
 /** Takes the lock that etcd takes: `flock(2)`. Node has no function for it, and each system needs another way. */
 import * as fs from "node:fs";
 import { DiskError } from "@quorate/base";
-import { inheritedDescriptor, runOnDescriptor } from "../descriptor-command.ts";
+import { tryFlock } from "../libc.ts";
 
 /** A lock, `busy` if another process has it, or `unavailable` if this system has no way to take it. */
 export type Flock = { release(): void } | "busy" | "unavailable";
@@ -16,9 +16,8 @@ const systemsWithOpenFlag: readonly string[] = ["darwin", "freebsd", "netbsd", "
  * @param descriptor the open `path`. The lock may last until the caller closes it, so nothing else should use it.
  * @throws DiskError
  */
-export async function flock(path: string, descriptor: number): Promise<Flock> {
-  if (process.platform === "win32") return "unavailable";
-  return systemsWithOpenFlag.includes(process.platform) ? lockByOpening(path) : await lockByCommand(path, descriptor);
+export function flock(path: string, descriptor: number): Flock {
+  return systemsWithOpenFlag.includes(process.platform) ? lockByOpening(path) : lockByCall(path, descriptor);
 }
 
 function openWithLock(path: string): Flock {
@@ -44,14 +43,11 @@ function lockByOpening(path: string): Flock {
   return "unavailable";
 }
 
-/** The command shares the open file with this process, so the lock remains after the command has ended. */
-async function lockByCommand(path: string, descriptor: number): Promise<Flock> {
-  // BusyBox, for example in Alpine Linux, has only these options.
-  const result = await runOnDescriptor("flock", ["-x", "-n", String(inheritedDescriptor)], descriptor);
-  if (result.code === 0) return { release: () => undefined };
-  if (result.isMissing) return "unavailable";
-  // Failures have the same exit code, but print why.
-  if (result.code === 1 && result.errorText === "") return "busy";
-  const cause = new Error(`the flock command failed (${result.code}): ${result.errorText.trim()}`);
-  throw new DiskError("lock", path, "ENOLCK", { cause });
+function lockByCall(path: string, descriptor: number): Flock {
+  const outcome = tryFlock(descriptor);
+  if (outcome === "done") return { release: () => undefined };
+  if (outcome === "unavailable") return outcome;
+  if (outcome === "EAGAIN") return "busy";
+  // A file system that refuses the call is mostly one of a network, where a socket would not keep out other machines.
+  throw new DiskError("lock", path, outcome);
 }

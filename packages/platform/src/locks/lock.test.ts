@@ -7,61 +7,67 @@ import { describeDisk } from "@quorate/base/conformance";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { hasFlock, isPosix } from "../../../../tests/support/system.ts";
 import { NodeDisk } from "../node-disk.ts";
+import { lockPath } from "./lock.ts";
 import { lockInFolder } from "./sockets.ts";
 
 let directory = "";
 const inodeOf = (path: string) => statSync(path, { bigint: true }).ino;
+/** Pretends to be a system on which Quorate has no way to call `flock`. */
+const loseFlock = () => vi.spyOn(process, "platform", "get").mockReturnValue("aix");
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "quorate-lock-"));
 });
 afterEach(() => {
-  vi.unstubAllEnvs();
   vi.restoreAllMocks();
   syncBuiltinESMExports();
   rmSync(directory, { recursive: true, force: true });
 });
 
 describeDisk(
-  "NodeDisk without the flock command",
+  "NodeDisk without flock",
   () => {
     const own = mkdtempSync(join(tmpdir(), "quorate-disk-"));
-    vi.stubEnv("PATH", own);
+    loseFlock();
     return { disk: new NodeDisk(), directory: own, remove: () => rmSync(own, { recursive: true, force: true }) };
   },
   isPosix,
 );
 
 describe.runIf(process.platform === "linux")("locks on Linux", () => {
-  test.runIf(hasFlock)("a lock with flock and a lock without it exclude each other, in both orders", async () => {
-    const lock = (path: string | undefined) => {
-      vi.stubEnv("PATH", path);
+  test("a lock with flock and a lock without it exclude each other, in both orders", async () => {
+    const lock = (withFlock: boolean) => {
+      vi.restoreAllMocks();
+      if (!withFlock) loseFlock();
       return new NodeDisk().lockDirectory(directory);
     };
-    const paths = [process.env["PATH"], directory];
-    for (const [first, second] of [paths, paths.toReversed()]) {
+    for (const first of [true, false]) {
       const held = await lock(first);
       expect(held).toBeDefined();
-      expect(await lock(second)).toBeUndefined();
+      expect(await lock(!first)).toBeUndefined();
       held?.release();
     }
   });
 
-  test.runIf(hasFlock)(
-    "a lock with flock leaves no file, and respects the socket of a container without flock",
-    async () => {
-      const disk = new NodeDisk(() => expect.unreachable());
-      const held = await disk.lockDirectory(directory);
-      expect(readdirSync(directory)).toEqual([]);
-      held?.release();
-      const theirs = await lockInFolder(directory, inodeOf(directory));
-      expect(await disk.lockDirectory(directory)).toBeUndefined();
-      if (typeof theirs === "object") theirs.release();
-    },
-  );
+  test("a lock with flock leaves no file, and respects the socket of a container without flock", async () => {
+    const disk = new NodeDisk(() => expect.unreachable());
+    const held = await disk.lockDirectory(directory);
+    expect(readdirSync(directory)).toEqual([]);
+    held?.release();
+    const theirs = await lockInFolder(directory, inodeOf(directory));
+    expect(await disk.lockDirectory(directory)).toBeUndefined();
+    if (typeof theirs === "object") theirs.release();
+  });
+
+  test("if the system refuses flock, locking fails with the reason, and takes no socket in its place", async () => {
+    const O_PATH = 0x20_0000;
+    const locking = lockPath(directory, fs.openSync(directory, O_PATH), () => expect.unreachable());
+    await expect(locking).rejects.toThrow(`lock ${directory}: EBADF`);
+    expect(readdirSync(directory)).toEqual([]);
+  });
 
   test("a lock without flock is reported once, and its socket is removed, also after a rename", async () => {
-    vi.stubEnv("PATH", directory);
+    loseFlock();
     const onNoFlock = vi.fn();
     const disk = new NodeDisk(onNoFlock);
     mkdirSync(join(directory, "a"));
@@ -73,7 +79,7 @@ describe.runIf(process.platform === "linux")("locks on Linux", () => {
     expect([readdirSync(join(directory, "b")), onNoFlock.mock.calls.length]).toEqual([[], 1]);
   });
 
-  test.runIf(hasFlock)("the socket of a killed process locks nothing, and is removed", async () => {
+  test("the socket of a killed process locks nothing, and is removed", async () => {
     const name = `quorate-lock-${inodeOf(directory)}-00000000.tmp`;
     const dies = `require("net").createServer().listen("${name}", () => process.kill(process.pid, "SIGKILL"))`;
     spawnSync(process.execPath, ["-e", dies], { cwd: directory, timeout: 30_000 });

@@ -31,11 +31,11 @@ export async function lockPath(path: string, descriptor: number, onNoFlock: () =
 async function takeParts(path: string, descriptor: number, parts: FileLock[], onNoFlock: () => void): Promise<boolean> {
   const info = fs.fstatSync(descriptor, { bigint: true });
   const folder = info.isDirectory() ? path : dirname(path);
-  const locked = await flock(path, descriptor);
+  const locked = flock(path, descriptor);
   if (locked === "busy") return false;
   if (locked !== "unavailable") parts.push(locked);
 
-  // Also together with flock: the next process may have no flock command.
+  // Also together with flock: the next process may be unable to take that lock.
   const named = await lockByName(`${info.dev}-${info.ino}`);
   if (named === undefined) return false;
   parts.push(named);

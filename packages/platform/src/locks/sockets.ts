@@ -28,7 +28,7 @@ function listen(path: string, writableAll = false): Promise<Server> {
 
 function machineAddress(name: string): string | undefined {
   if (sep === "\\") return `\\\\.\\pipe\\${prefix}${name}`;
-  // A member of 0.11.0 has the same address. It has the full length, because some versions of Node pad a shorter one.
+  // A member of the previous release has the same address, with this padding.
   return type() === "Linux" ? `\0${prefix}${name}`.padEnd(addressBytes, "-") : undefined;
 }
 
