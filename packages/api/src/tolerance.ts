@@ -60,6 +60,22 @@ export function hasQuorum(sets: VoterSets): boolean {
   return used.flat().some(mayLead);
 }
 
+/** Tells whether a majority of each set all reach each other. Then any of them can win an election. */
+export function canElect(sets: VoterSets): boolean {
+  if (!hasQuorum(sets)) return false;
+  const groups = splitAtCut(sets);
+  return groups === undefined || groups.some(canElect);
+}
+
+/** Returns the sets without one end of a cut link, and without its other ends. Undefined if no link is cut. */
+function splitAtCut(sets: VoterSets): [VoterSets, VoterSets] | undefined {
+  const all = sets.flat();
+  const cut = all.find((one) => one.cutFrom?.length && all.some((other) => areCut(one, other)));
+  if (cut === undefined) return undefined;
+  const isCut = (one: Voter): boolean => one === cut || (one.id !== undefined && one.id === cut.id);
+  return [without(sets, isCut), without(sets, (one) => areCut(one, cut))];
+}
+
 /**
  * Returns what may fail, in any combination, while each set keeps its majority. Both numbers are 0 without a quorum.
  *
@@ -71,11 +87,9 @@ export function hasQuorum(sets: VoterSets): boolean {
 export function toleranceOf(sets: VoterSets): Tolerance {
   if (!hasQuorum(sets)) return { members: 0, zones: 0 };
   const used = sets.filter((voters) => voters.length > 0);
-  const all = used.flat();
-  const cut = all.find((one) => one.cutFrom?.length && all.some((other) => areCut(one, other)));
-  if (cut !== undefined) {
-    const a = toleranceOf(without(used, (one) => one === cut || (one.id !== undefined && one.id === cut.id)));
-    const b = toleranceOf(without(used, (one) => areCut(one, cut)));
+  const groups = splitAtCut(used);
+  if (groups !== undefined) {
+    const [a, b] = [toleranceOf(groups[0]), toleranceOf(groups[1])];
     return { members: Math.max(a.members, b.members), zones: Math.max(a.zones, b.zones) };
   }
   return { members: Math.min(...used.map(spareOf)), zones: Math.min(...used.map(spareZonesOf)) };

@@ -68,7 +68,7 @@ export function statusEndpoints(from: Endpoint, members: readonly Pick<Member, "
   return [...new Map([from, ...listed].map((endpoint) => [endpoint.text, endpoint])).values()];
 }
 
-function decoded<Answer>(outcome: Outcome, decode: (message: Uint8Array) => Answer): Answer | undefined {
+export function decoded<Answer>(outcome: Outcome, decode: (message: Uint8Array) => Answer): Answer | undefined {
   try {
     return outcome.ok ? decode(outcome.message) : undefined;
   } catch (error) {
@@ -99,7 +99,11 @@ async function askListed(
   return outcome;
 }
 
-async function statusAt(calls: StatusCalls, to: Endpoint, clusterId: ClusterId): Promise<StatusResponse | undefined> {
+export async function statusAt(
+  calls: StatusCalls,
+  to: Endpoint,
+  clusterId: ClusterId,
+): Promise<StatusResponse | undefined> {
   const outcome = await askListed(calls, to, clusterId, MaintenanceMethods.status, calls.probeMs);
   const status = decoded(outcome, decodeStatusResponse);
   return status?.header?.clusterId === clusterId ? status : undefined;
@@ -145,11 +149,13 @@ async function quorateStatusAt(
   return status?.header?.clusterId === clusterId ? status : undefined;
 }
 
+/** Returns the request of a linearizable read of the key that health checks use. */
+export const healthRead = (): Uint8Array => encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
+
 /** A linearizable read proves a quorum, even if this machine reaches only one member. */
 async function tryRead(calls: StatusCalls, from: Endpoint): Promise<RpcResult<boolean>> {
-  const request = encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
   const timeoutMs = calls.probeMs;
-  const outcome = await calls.send(from, KVMethods.range, request, { timeoutMs });
+  const outcome = await calls.send(from, KVMethods.range, healthRead(), { timeoutMs });
   if (!outcome.ok && outcome.status === Status.deadlineExceeded) return timedOut(timeoutMs, true);
   return answered(outcome.ok || codeOfMessage(outcome.message) === "permissionDenied");
 }

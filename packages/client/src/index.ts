@@ -122,6 +122,7 @@ export type { CallerStream, CallerStreamListener } from "./calling/stream.ts";
 export { requireLeader } from "./transport.ts";
 export { Client, prefixEnd } from "./client.ts";
 export { readClusterStatus } from "./cluster-status.ts";
+export { type Presence, type RollCall, takeRollCall } from "./roll-call.ts";
 export { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
 export { ClientError, codeOfMessage, explanationIn, failureOf, isTemporary } from "./errors.ts";
 export { isOutcomeUnknown } from "./outcome.ts";

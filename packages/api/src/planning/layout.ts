@@ -32,7 +32,7 @@ export const nameOrId = ({ name, id }: Pick<LayoutMember, "name" | "id">): strin
   name.slice(0, shownNameMax) || hexId(id);
 
 /** Sorts `m2` before `m10`. The order does not depend on the locale, because members store the result. */
-export function layoutNamesOf(members: readonly LayoutMember[]): string[] {
+export function layoutNamesOf(members: readonly Pick<LayoutMember, "name" | "id">[]): string[] {
   return members.map(nameOrId).sort((a, b) => a.length - b.length || (a < b ? -1 : 1));
 }
 

@@ -1,6 +1,14 @@
 import { KvError, Status } from "@quorate/api";
 import { AbortError, statusNames } from "@quorate/base";
-import { type CallerOptions, Client, ClientError, EndpointError, type TlsOptions, type User } from "@quorate/client";
+import {
+  Caller,
+  type CallerOptions,
+  Client,
+  ClientError,
+  EndpointError,
+  type TlsOptions,
+  type User,
+} from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { makePrinter } from "../print/forms.ts";
@@ -135,14 +143,22 @@ export class Context {
     return this.#client(await this.#callerOptions(this.endpoints, false, ""));
   }
 
+  /** Like `statusClient`, for code that makes its own calls. */
+  async statusCaller(): Promise<Caller> {
+    const options = await this.callerOptions();
+    return this.#opened(() => new Caller(options));
+  }
+
   #client(options: CallerOptions): Client {
-    let client: Client;
+    return this.#opened(() => new Client(options));
+  }
+
+  #opened<Resource extends { close(): Promise<void> }>(open: () => Resource): Resource {
     try {
-      client = new Client(options);
+      return this.own(open());
     } catch (error) {
       throw toCommandError(error);
     }
-    return this.own(client);
   }
 
   async #loggedIn(options: CallerOptions): Promise<Client> {

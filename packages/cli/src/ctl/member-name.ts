@@ -11,7 +11,8 @@ import type { Context } from "./context.ts";
  */
 const idDigitsMin = 13;
 
-function describe({ id, name, peerUrls }: Member): string {
+/** Returns a line break, and a line that tells a member from the others. */
+export function memberLine({ id, name, peerUrls }: Pick<Member, "id" | "name" | "peerUrls">): string {
   return `\n  ${hexId(id)}  ${name === "" ? "(no name until it starts)" : goQuote(name)}  ${peerUrls.join(",")}`;
 }
 
@@ -33,7 +34,7 @@ export async function findMemberId(
   const meant = members.filter((member) => member.id === id || (word !== "" && member.name === word));
   if (meant.length > 1) {
     const advice = meant.some((member) => member.id === id) ? "its ID, filled with zeros to 16 digits" : "its ID";
-    const explanation = `Nothing was changed. Name one of these by ${advice}:${meant.map(describe).join("")}`;
+    const explanation = `Nothing was changed. Name one of these by ${advice}:${meant.map(memberLine).join("")}`;
     throw new CommandError(Exit.badArgs, `${goQuote(word)} means ${meant.length} members`, explanation);
   }
   // Pass an unknown ID on to the cluster, because this member list can be outdated.
@@ -43,6 +44,6 @@ export async function findMemberId(
   throw new CommandError(
     Exit.badArgs,
     toMessage(`strconv.ParseUint: parsing ${goQuote(word)}: ${why}`),
-    `No member has the name ${goQuote(word)}. Give the name or the ID of one of these:${members.map(describe).join("")}`,
+    `No member has the name ${goQuote(word)}. Give the name or the ID of one of these:${members.map(memberLine).join("")}`,
   );
 }

@@ -1,24 +1,63 @@
 /** The command member status. */
-import { encodeClusterStatusResponse } from "@quorate/api";
+import { type ClusterStatusResponse, encodeClusterStatusResponse } from "@quorate/api";
+import { durationText, escapeControls } from "@quorate/base";
 import { CommandError, Exit } from "../io.ts";
 import { clusterStatusJson, statusText } from "../print/cluster-status.ts";
 import type { CtlCommand } from "./command.ts";
+import type { Context } from "./context.ts";
+import { awaitGate, type GateRequest, gateRequestOf } from "./gate.ts";
+
+function print(c: Context, form: string, status: ClusterStatusResponse, gate?: object): void {
+  if (form === "json") c.io.out(clusterStatusJson(status, gate));
+  else if (form === "protobuf") c.io.out(encodeClusterStatusResponse(status));
+  else c.io.out(c.adapt(statusText(status, { isBoxed: form === "table", endpoints: c.endpoints })));
+}
+
+/** Prints the status of the last check. @throws CommandError that names what is missing. */
+async function passGate(c: Context, form: string, request: GateRequest): Promise<void> {
+  const { words, waitMs } = request;
+  const { status, counted, obstacles } = await awaitGate(c, request);
+  const ok = obstacles.length === 0;
+  print(c, form, status, { ok, canStop: words, counted, obstacles });
+  const named = escapeControls(words.join(", "));
+  if (!ok) {
+    const what = words.length > 0 ? `${named} cannot stop` : "not all voters are healthy";
+    const message = waitMs > 0 ? `${what}, even after ${durationText(waitMs)}` : `${what} now`;
+    throw new CommandError(Exit.error, message, obstacles.map(escapeControls).join("\n"));
+  }
+  if (form === "json" || form === "protobuf") return;
+  const result = words.length > 0 ? `${named} can stop now.` : "All voters are healthy.";
+  c.io.out(`\n${result} Answered and caught up: ${escapeControls(counted.join(", "))}.\n`);
+}
 
 export const memberStatus: CtlCommand = {
   path: ["member", "status"],
-  usage: "",
+  usage: "[options]",
   help: "Shows the health of each member, and what the cluster can lose now; works without a quorum",
-  options: [],
+  options: [
+    {
+      name: "can-stop",
+      kind: "list",
+      fallback: "",
+      isExact: true,
+      help: "Fail unless the cluster keeps its quorum without these members; names or IDs, separated by commas",
+    },
+    {
+      name: "wait",
+      kind: "duration",
+      fallback: "0s",
+      help: "Wait up to this time for --can-stop, or without it until all voters are healthy; then fail",
+    },
+  ],
   async run(c) {
     const form = c.options.string("write-out");
     if (!["simple", "table", "json", "protobuf"].includes(form)) {
       throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple, table, json or protobuf.");
     }
     if (c.args.length > 0) throw new CommandError(Exit.badArgs, "member status command accepts no arguments");
-    const status = await c.ask((await c.statusClient()).clusterStatus());
-    if (form === "json") c.io.out(clusterStatusJson(status));
-    else if (form === "protobuf") c.io.out(encodeClusterStatusResponse(status));
-    else c.io.out(c.adapt(statusText(status, { isBoxed: form === "table", endpoints: c.endpoints })));
+    const request = gateRequestOf(c);
+    if (request === undefined) print(c, form, await c.ask((await c.statusClient()).clusterStatus()));
+    else await passGate(c, form, request);
     return Exit.success;
   },
 };

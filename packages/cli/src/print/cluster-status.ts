@@ -16,7 +16,8 @@ import { adviceOn, printableName } from "./status-advice.ts";
 import { statusVerdict } from "./status-verdict.ts";
 import { asciiTable, columns } from "./table.ts";
 
-export function clusterStatusJson(status: ClusterStatusResponse): string {
+/** @param gate the result of `--can-stop` or `--wait`. */
+export function clusterStatusJson(status: ClusterStatusResponse, gate?: object): string {
   const { header, leader, hasQuorum, voters, quorum, canLose, missingGuarantees } = status;
   const members = status.members.map((member) => ({
     id: hexId(member.id),
@@ -56,6 +57,7 @@ export function clusterStatusJson(status: ClusterStatusResponse): string {
     missingGuarantees,
     ...(status.operation !== "" && { operation: status.operation }),
     policy: status.policy,
+    gate,
   })}\n`;
 }
 
