@@ -18,6 +18,8 @@ RUN install -d -o 1000 -g 1000 -m 700 /var/lib/quorate
 ENV PATH=/opt/quorate/bin:$PATH
 # Kubernetes needs the user as a number.
 USER 1000:1000
+# This fails if the base has a Node that is too old, or lacks one of its libraries.
+RUN quorate --version
 # Without --data-dir, the data is in NAME.etcd below this directory.
 WORKDIR /var/lib/quorate
 ENV XDG_STATE_HOME=/tmp

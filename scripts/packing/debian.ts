@@ -7,11 +7,12 @@
  *   /usr/lib/quorate/package       Node and the bundles, owned by dpkg
  *   /usr/lib/quorate/builds/BUILD  the links, which postinst creates and postrm deletes
  */
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { dependsField, readelfOptions, undeclaredNeeds } from "./libraries.ts";
 import { commands, launcherOf } from "./server-files.ts";
-import { manifestOf, newStage, outputOf, sha256Of } from "./support.ts";
+import { fail, manifestOf, newStage, outputOf, sha256Of } from "./support.ts";
 
 /** The texts of files, by their paths in the package. */
 type Files = readonly (readonly [path: string, text: string])[];
@@ -60,6 +61,20 @@ function derivedFiles(unpacked: string, build: string): Files {
   ];
 }
 
+/** Ends this process if a program in `folder` needs a library that the package does not declare. */
+function checkLibraries(folder: string, architecture: string): void {
+  for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    if (!entry.isFile() || readFileSync(path).toString("latin1", 0, 4) !== "\x7fELF") continue;
+    const needs = undeclaredNeeds(outputOf(folder, "readelf", ...readelfOptions, path));
+    if (needs.length === 0) continue;
+    fail(
+      `${entry.name} for ${architecture} needs ${needs.join(", ")}, which the release does not declare. ` +
+        "Add that to scripts/packing/libraries.ts, to docs/install.md and to the changelog.",
+    );
+  }
+}
+
 function controlOf(root: string, tree: string, architecture: string): string {
   const { version, description } = manifestOf(root);
   return `Package: quorate
@@ -67,7 +82,7 @@ Version: ${version}
 Architecture: ${architecture}
 Maintainer: The Quorate maintainers
 Installed-Size: ${Number.parseInt(outputOf(tree, "du", "-sk", "usr"), 10)}
-Depends: libc6 (>= 2.28), libgcc-s1, libstdc++6, passwd
+Depends: ${dependsField}
 Section: database
 Priority: optional
 Description: ${description}
@@ -83,6 +98,7 @@ export function writeDebianPackage(root: string, archive: string, architecture: 
   const manual = join(tree, "usr/share/doc/quorate");
   for (const folder of [manual, join(tree, "usr/lib/quorate")]) mkdirSync(folder, { recursive: true });
   outputOf(manual, "tar", "-xzf", archive, "--strip-components=1");
+  checkLibraries(manual, architecture);
   // Two builds can have the same version.
   write(tree, [...derivedFiles(manual, `${version}-${sha256Of(archive).slice(0, 12)}`), ...completions(root)]);
   // Debian's tools look for this name. The manual links to the other one.

@@ -57,6 +57,8 @@ if (image !== undefined && !/^([a-z\d.-]+:\d+\/)?[a-z\d][a-z\d._-]*(\/[a-z\d][a-
   fail("--image takes a repository in lower case and without a tag, such as registry.example.com/quorate.");
 if (spawnSync("dpkg-deb", ["--version"]).status !== 0)
   fail("A release needs dpkg-deb, from the package dpkg. For only an archive, use npm run dist.");
+if (spawnSync("readelf", ["--version"]).status !== 0)
+  fail("A release needs readelf, from the package binutils. For only an archive, use npm run dist.");
 try {
   mkdirSync(folder, { recursive: true });
 } catch (error) {

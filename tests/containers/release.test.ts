@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { declaredPackages } from "../../scripts/packing/libraries.ts";
 import { blocksOf, documentedSettings, read } from "../e2e/support/machines.ts";
 import { scopeOfTest } from "../library/support.ts";
 import { copyRepository, downloadNode, run as runHere } from "../packages/install.ts";
@@ -39,7 +40,7 @@ async function newMachine(prepare = "") {
     `
     mkdir -p etc/apt/apt.conf.d etc/apt/preferences.d var/lib/dpkg var/lib/apt/lists var/cache/apt/archives/partial var/log/apt
     echo 'APT::Get::Assume-Yes "true";' > etc/apt/apt.conf; cp /etc/login.defs etc
-    dpkg -s libc6 libgcc-s1 libstdc++6 passwd | grep -E '^(Package|Status|Version|Architecture|Maintainer|Description|$)' > var/lib/dpkg/status
+    dpkg -s ${declaredPackages.join(" ")} | grep -E '^(Package|Status|Version|Architecture|Maintainer|Description|$)' > var/lib/dpkg/status
     ln '${files}'/* root; ${prepare}`,
   );
   await shell("ip address add 10.0.0.1/32 dev lo");
