@@ -206,11 +206,21 @@ export class Member {
     return isPendingVoter(this.stateMachine, this.id);
   }
 
-  /** Resolves when this member has published its attributes, and has each vote that is due to it. */
+  /** False for a learner, unless it is a spare, or an added member that only its closed peer port keeps from its vote. */
+  get mayServeClients(): boolean {
+    return !this.isLearner || this.isSpare || this.#parts.unreached.serves;
+  }
+
+  /** Whether this process has begun to serve clients without its vote, because the leader could not call it. */
+  get hasServedUnreached(): boolean {
+    return this.#parts.unreached.hasBegun;
+  }
+
+  /** Resolves when this member has published its attributes, and has each vote that is due to it and can reach it. */
   async whenReady(): Promise<void> {
     await this.publisher.whenPublished();
-    await this.#parts.promoter.whenNotPending();
-    await this.#parts.voteTransfer.beforeReady();
+    await this.#parts.promoter.whenNotPending(() => this.hasServedUnreached);
+    if (!this.hasServedUnreached) await this.#parts.voteTransfer.beforeReady();
   }
 
   /** Call this before `stop`. Gives the vote of this member to a spare, and its leadership to a voter, if it can. */
@@ -309,6 +319,7 @@ export class Member {
       changes.proposeNext();
       this.#parts.readiness.onTick();
       this.#parts.promoter.onTick();
+      this.#parts.unreached.onTick(this.publisher.isPublished);
       this.#parts.rejoinHandler.onTick();
       this.#parts.driver.advance();
       this.#parts.policy.onTick();

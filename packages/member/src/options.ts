@@ -159,6 +159,8 @@ export interface PeerLink {
   activeSince(id: MemberId): number;
   /** Returns why the peer cannot be dialled, for messages. Undefined if it can, or if nothing listens at its port. */
   dialError?(id: MemberId): string | undefined;
+  /** Tells whether the peer has a connection that it has dialled. Absent if no link can work in only one direction. */
+  isReachedBy?(id: MemberId): boolean;
 }
 
 /** The response of `GET /members`. */

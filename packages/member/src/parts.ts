@@ -42,6 +42,7 @@ import { raftConfig } from "./raft-config.ts";
 import { Readiness } from "./membership/facts/readiness.ts";
 import { Requests } from "./requests/requests.ts";
 import { SelfRemoval, type SelfRemovalListener } from "./membership/4-effect/self-removal.ts";
+import { UnreachedNewcomer } from "./membership/facts/unreached-newcomer.ts";
 import { VoterPromoter } from "./membership/1-request/voter-promoter.ts";
 import { Snapshots } from "./snapshots/snapshots.ts";
 import { SpaceController } from "./controllers/space/space-controller.ts";
@@ -62,6 +63,7 @@ export class MemberParts implements LoopParts {
   readonly changeRequests: MembershipChanges;
   readonly readiness: Readiness;
   readonly promoter: VoterPromoter;
+  readonly unreached: UnreachedNewcomer;
   readonly driver: OperationDriver;
   readonly operations: MemberOperations;
   readonly policy: Policy;
@@ -138,6 +140,7 @@ export class MemberParts implements LoopParts {
     this.rejoinHandler = new RejoinHandler(context, this.changeRequests, this.requests, this.leadership);
     this.blocked = new BlockedMachines(ports.clock);
     this.promoter = new VoterPromoter(context, this.changeRequests, this.readiness);
+    this.unreached = new UnreachedNewcomer(context, this.requests);
     this.applier = new Applier(context, this);
     this.snapshots = new Snapshots(context, this.applier, this.requests.proposals, pool);
     const log = new LeaderLog(context, this.applier, this.requests);

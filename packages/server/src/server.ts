@@ -176,6 +176,7 @@ export class QuorateServer {
         return () => this.#listeners.resume();
       },
     });
+    const arrival = podArrival(options.advertisePeerUrls, this.#status, this.#transport);
     const router = new Router({
       member: this.member,
       logger: new LogLimit(logger, ports.clock),
@@ -189,7 +190,8 @@ export class QuorateServer {
       gateway: () => this.#gateway,
       admitAdmin: (call) => admitHttpAdmin(this.#users, this.#passwords, call),
       notReady: () => this.#whyNotReady(),
-      notReached: podArrival(options.advertisePeerUrls, this.#status, this.#transport),
+      // A Service may publish the address of an added pod only when it is ready. `quorate start` needs it published before.
+      notReached: async () => (this.member.hasServedUnreached && config.peers === "" ? undefined : await arrival()),
       stall: () => stalls.refusal,
       writeStall: () => this.#status.latest.writeStall,
       fileLoss: () => this.#fileLoss.whyNoWrites(),
@@ -305,7 +307,8 @@ export class QuorateServer {
 
   /**
    * Serves clients after the member has published its attributes, its cluster key is current, and a pending voter has its
-   * vote. If that takes longer than an election timeout, the client ports open before, so that one can ask why.
+   * vote or lacks only the leader's call. If that takes longer than an election timeout, the client ports open before, so
+   * that one can ask why.
    */
   async serveClients(): Promise<void> {
     const isOver = (): boolean => this.#closing !== undefined || this.#isRemoved;

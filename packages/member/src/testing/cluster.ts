@@ -47,6 +47,9 @@ export class Node {
     },
   };
 
+  /** Nobody can call it, but it gets the messages of the members that it dials. */
+  isPortClosed = false;
+
   /** Options for the next starts. */
   overrides: Partial<MemberOptions> = {};
 
@@ -240,6 +243,7 @@ export class MemoryCluster {
         for (const message of messages) this.#deliver(from, encodeMessage(message), message.to);
       },
       sendSnapshot: (message, database) => this.#deliverSnapshot(from, message, database),
+      isReachedBy: () => !from.isPortClosed,
       activeSince: (id) => {
         const to = this.#target(id);
         return to !== undefined && this.#reaches(from, to) && this.#reaches(to, from) ? startedMs : 0;
@@ -289,7 +293,7 @@ export class MemoryCluster {
   #peerRpc(from: Node): PeerRpcPort {
     const at = (urls: readonly string[]): Member | undefined => {
       const to = [...this.nodes.values()].find(({ url, member }) => member !== undefined && urls.includes(url));
-      return to !== undefined && this.#reaches(from, to) && this.#reaches(to, from) ? to.member : undefined;
+      return to?.isPortClosed === false && this.#reaches(from, to) && this.#reaches(to, from) ? to.member : undefined;
     };
     const programOf = (member: Member): Node["program"] => this.node(this.nameOf(member)).program;
     return {

@@ -24,14 +24,14 @@ const range = "/etcdserverpb.KV/Range";
 const redirects = { concerns: () => false };
 
 function refusal(
-  member: { isLearner?: boolean; lead?: bigint },
+  member: { mayServeClients?: boolean; lead?: bigint },
   metadata: Record<string, string>,
   path: MethodPath = range,
   message: Uint8Array = new Uint8Array(),
   clusterKeyCheck?: { reason: string },
 ): string | undefined {
   const context = {
-    member: { isLearner: false, lead: toMemberId(1n), election: { isRunning: false }, ...member },
+    member: { mayServeClients: true, lead: toMemberId(1n), election: { isRunning: false }, ...member },
     clusterKeyCheck,
     redirects,
     users: { admit: () => anonymous },
@@ -62,7 +62,9 @@ test("each route of a member passes admit before its handler runs", async () => 
 });
 
 test("a learner serves only its status, the maintenance of its files, logins, samples, authors, revocations, the membership service and serializable ranges", () => {
-  const admitted = [...methods.values()].filter(({ path }) => refusal({ isLearner: true }, {}, path) === undefined);
+  const admitted = [...methods.values()].filter(
+    ({ path }) => refusal({ mayServeClients: false }, {}, path) === undefined,
+  );
   expect(admitted.map(({ path }) => path).sort()).toEqual(
     [
       AuthorsMethods.find,
@@ -77,7 +79,7 @@ test("a learner serves only its status, the maintenance of its files, logins, sa
       ...Object.values(MembershipMethods),
     ].sort(),
   );
-  expect(refusal({ isLearner: true }, {}, range, encodeRangeRequest({ serializable: true }))).toBeUndefined();
+  expect(refusal({ mayServeClients: false }, {}, range, encodeRangeRequest({ serializable: true }))).toBeUndefined();
 });
 
 test("a member without a leader gives the status of the cluster to a client that requires a leader", () => {
@@ -92,7 +94,7 @@ test("a call whose client version is not UTF-8 is refused, after the refusals of
   expect(refusal({ lead: noMember }, { "client-api-version": "\xff", hasleader: "true" })).toBe(
     "invalidClientApiVersion",
   );
-  expect(refusal({ isLearner: true }, { "client-api-version": "\xff" })).toBe("notSupportedForLearner");
+  expect(refusal({ mayServeClients: false }, { "client-api-version": "\xff" })).toBe("notSupportedForLearner");
   expect(refusal({ lead: noMember }, { hasleader: "true" })).toBe("noLeader");
   expect(refusal({ lead: noMember }, { hasleader: "TRUE" })).toBeUndefined();
 });
@@ -106,7 +108,7 @@ test.each([
   "only a call that needs a leader waits for the end of an early election (%#)",
   async (isRunning, hasleader, path, waits) => {
     const who = { username: "ann", authRevision: 1 };
-    const member = { lead: isRunning ? noMember : toMemberId(1n), election: { isRunning } };
+    const member = { mayServeClients: true, lead: isRunning ? noMember : toMemberId(1n), election: { isRunning } };
     const whenElected = vi.fn(async () => {
       await Promise.resolve();
       member.lead = toMemberId(1n);
@@ -129,7 +131,7 @@ test.each([
 test("a member with a leader identifies the user of each call, and counts its kind and client version", () => {
   const onRequest = vi.fn();
   const who = { username: "ann", authRevision: 1 };
-  const member = { lead: toMemberId(1n), election: { isRunning: false } };
+  const member = { mayServeClients: true, lead: toMemberId(1n), election: { isRunning: false } };
   const context = { redirects, member, users: { admit: () => who }, metrics: { onRequest } } as unknown as CallContext;
   for (const path of [MembershipMethods.status, MembershipMethods.watch]) {
     const { serverCall } = new TestCall(path, new Uint8Array(), new Metadata().add("client-api-version", "3.6"));

@@ -32,7 +32,7 @@ function admitWhenLed(context: CallContext, call: Call, method: Method): Request
 }
 
 function admitNow({ member, metrics, users }: CallContext, call: Call, method: Method): Requester | Promise<Requester> {
-  if (member.isLearner && !member.isSpare && !isForLearner(call, method)) throw new KvError("notSupportedForLearner");
+  if (!member.mayServeClients && !isForLearner(call, method)) throw new KvError("notSupportedForLearner");
   const version = call.metadata.get("client-api-version");
   if (version !== undefined && !isUtf8Text(version)) throw new KvError("invalidClientApiVersion");
   metrics.onRequest(method.kind === "unary" ? "unary" : "stream", version);

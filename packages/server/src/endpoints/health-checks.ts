@@ -51,7 +51,7 @@ async function unhealthyReason(member: Member, query: URLSearchParams, writeStal
     const name = healthAlarmName(alarm);
     if (!excluded.has(name)) return `ALARM ${name}`;
   }
-  if (member.isPendingVoter) return "PENDING VOTER";
+  if (member.isPendingVoter && !member.mayServeClients) return "PENDING VOTER";
   const serializable = query.get("serializable") === "true";
   if (!serializable && member.lead === noMember && !member.election.isRunning) return "RAFT NO LEADER";
   if (!serializable && writeStall !== "") return `WRITES STALLED: ${writeStall}`;
@@ -73,7 +73,7 @@ const checks: Readonly<Record<string, Check>> = {
   serializable_read: localRead,
   linearizable_read: linearizableRead,
   non_learner: (member) => {
-    if (member.isLearner && !member.isSpare) throw new Error("not supported for learner");
+    if (!member.mayServeClients) throw new Error("not supported for learner");
   },
 };
 

@@ -45,6 +45,7 @@ export class SnapshotMetrics {
       send: (messages) => link.send(messages),
       activeSince: (id) => link.activeSince(id),
       dialError: (id) => link.dialError?.(id),
+      isReachedBy: (id) => link.isReachedBy?.(id) ?? true,
       sendSnapshot: (message, database) => this.#send(link, message, database),
     };
   }

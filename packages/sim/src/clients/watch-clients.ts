@@ -134,8 +134,7 @@ class WatchClient implements WatchSink {
     const { world } = this.#clients;
     const node = this.#random.pickAny(world.nodes);
     const { member, process } = node ?? {};
-    if (node === undefined || member === undefined || process === undefined || (member.isLearner && !member.isSpare))
-      return;
+    if (node === undefined || member === undefined || process === undefined || !member.mayServeClients) return;
     this.#node = node;
     this.#process = process;
     this.#isReading = true;

@@ -72,7 +72,7 @@ export class StoryMachine extends SimNode {
   /** Whether its member is a voter or a spare, and serves clients. */
   get isReady(): boolean {
     const { member } = this;
-    return member?.publisher.isPublished === true && (!member.isLearner || member.isSpare) && member.identity.mayVote;
+    return member?.publisher.isPublished === true && member.mayServeClients && member.identity.mayVote;
   }
 
   /** Sets `--name` and the advertised URL. */

@@ -44,6 +44,10 @@ export class GuardedLink implements PeerLink {
     return this.transport.dialError?.(id);
   }
 
+  isReachedBy(id: MemberId): boolean {
+    return this.transport.isReachedBy?.(id) ?? true;
+  }
+
   activeSince(id: MemberId): number {
     return this.handshakes?.find(id)?.isFenced === true ? 0 : this.transport.activeSince(id);
   }

@@ -33,8 +33,10 @@ export class VoterPromoter {
   /**
    * Resolves when this member is not a pending voter, and not the only new member of an operation. Several new members may
    * be started one after the other, so none of them waits. Never resolves if this member stops before.
+   *
+   * @param isExcused ends the wait earlier.
    */
-  async whenNotPending(): Promise<void> {
+  async whenNotPending(isExcused: () => boolean): Promise<void> {
     const { localId, serviceTasks, storage } = this.#context;
     const isOnlyNewcomer = (): boolean => {
       const edits = runningOperation(storage.stateMachine.extension)?.plan?.edits ?? [];
@@ -43,7 +45,7 @@ export class VoterPromoter {
       return actionOf(first) === "add" && this.#context.membership.get(localId)?.isLearner === true;
     };
     await serviceTasks.until(
-      () => !isPendingVoter(storage.stateMachine, localId) && !isOnlyNewcomer(),
+      () => isExcused() || (!isPendingVoter(storage.stateMachine, localId) && !isOnlyNewcomer()),
       promotionPollMs,
     );
   }

@@ -32,7 +32,7 @@ type Timing = Pick<MemberOptions, "heartbeatMs" | "electionMs">;
 
 /** The largest lag of a ready member. With a larger lag, a member refuses the writes of its clients. */
 const lagEntriesMax = 5000;
-const lagMsMax = ({ electionMs }: Timing): number => Math.max(1000, electionMs);
+export const lagMsMax = ({ electionMs }: Timing): number => Math.max(1000, electionMs);
 
 /**
  * Returns how long a connection must last to be stable. The time is short at first, so that a join is fast. It grows
