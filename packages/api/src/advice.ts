@@ -35,3 +35,7 @@ export function memberText({ id, name }: { readonly id: MemberId; readonly name:
   // Backticks mark commands.
   return `${/^[\w.-]+$/.test(short) ? short : JSON.stringify(short).replaceAll("`", "\\u0060")} (${hexId(id)})`;
 }
+
+/** Follows each advice to restart several members. */
+export const restartGateAdvice =
+  "Restart each member only after `quoratectl member status --can-stop NAME --wait 2m` has succeeded.";

@@ -3,6 +3,7 @@ import { hexId } from "@quorate/base";
 import { halvesOf } from "./cluster-status.ts";
 import type { MemberHealth, Slowness } from "./gen/quorate.gen.ts";
 import { hasQuorum } from "./tolerance.ts";
+import { waitsForVote } from "./vote-wait.ts";
 
 export type SlowCause = "cpu" | "wal" | "database" | "network";
 
@@ -48,7 +49,8 @@ export function slownessOf(member: MemberHealth, members: readonly MemberHealth[
 export function faultPhrases(member: MemberHealth, members: readonly MemberHealth[]): string[] {
   const state = member.transfer?.obstacle ? "does not catch up" : `is ${member.state}`;
   const slow = slownessOf(member, members).map(({ cause }) => slowCauses[cause].fault);
-  return [...(member.state === "healthy" ? [] : [state]), ...new Set(slow)];
+  const vote = waitsForVote(member) ? ["waits for its vote"] : [];
+  return [...(member.state === "healthy" ? vote : [state]), ...new Set(slow)];
 }
 
 /** Tells whether the running voters are a quorum only together with those whose disks hang. That needs no recovery. */

@@ -67,6 +67,10 @@ export interface Io {
   onInterrupt(listener: (name: string) => void): () => void;
 }
 
+/** Returns the width at which to wrap standard output. A pipe gets whole lines, because scripts search them. */
+export const outputColumns = (io: Pick<Io, "isOutputTerminal" | "terminalSize">): number =>
+  io.isOutputTerminal ? io.terminalSize().columns : Number.POSITIVE_INFINITY;
+
 /** Exit statuses of etcd's tools. */
 export const Exit = {
   success: 0,

@@ -1,5 +1,13 @@
 /** Plans a change of members, and follows it. */
-import { cancelledReason, shellWord, type CatchUp, lagAdvice, transferProgress } from "@quorate/api";
+import {
+  cancelledReason,
+  shellWord,
+  type CatchUp,
+  lagAdvice,
+  transferProgress,
+  unitScript,
+  unitScriptIntro,
+} from "@quorate/api";
 import { sizeText } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
@@ -118,7 +126,8 @@ function Progress({ operation, state }: { operation: OperationRow; state: Cluste
       ))}
       {awaited.map(({ label, peerUrls }) => {
         const { name = label, zone = "" } = operation.additions.find(({ peerUrl }) => peerUrls.includes(peerUrl)) ?? {};
-        const flags = [
+        const words = [
+          ...state.newMachineWords,
           "--name",
           name,
           "--initial-advertise-peer-urls",
@@ -128,9 +137,11 @@ function Progress({ operation, state }: { operation: OperationRow; state: Cluste
         return (
           <>
             <p>
-              Start {name} on its machine, with its --data-dir. For etcd, use --initial-cluster-state=existing instead.
+              {state.isForUnit
+                ? unitScriptIntro(name)
+                : `Start ${name} on its machine, with its --data-dir. For etcd, use --initial-cluster-state=existing instead.`}
             </p>
-            <CommandBox text={[...state.newMachineWords, ...flags].map(shellWord).join(" ")} />
+            <CommandBox text={state.isForUnit ? unitScript(words) : words.map(shellWord).join(" ")} />
           </>
         );
       })}

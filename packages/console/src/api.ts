@@ -1,6 +1,13 @@
 /** Answers the page, with clients of one cluster. */
 import { isDeepStrictEqual } from "node:util";
-import { type ClusterStatusResponse, type MemberHealth, newMachineWords, policyLines, shellWord } from "@quorate/api";
+import {
+  type ClusterStatusResponse,
+  type MemberHealth,
+  newMachineWords,
+  policyLines,
+  shellWord,
+  startsByUnit,
+} from "@quorate/api";
 import { hexId, toLeaseId } from "@quorate/base";
 import { type CallerOptions, checkedSnapshot, Client } from "@quorate/client";
 import {
@@ -157,6 +164,7 @@ export function openBackend(
       return {
         clientUrls,
         newMachineWords: newMachineWords(members, clientUrls),
+        isForUnit: startsByUnit(members),
         policy: [...policyLines(policy), ...(settingsText === "" ? [] : [`Settings: ${settingsText}`])],
         clusterId: hexId(header?.clusterId ?? 0n),
         allowsChanges,

@@ -77,6 +77,8 @@ export interface ClusterState {
   readonly clientUrls: readonly string[];
   /** The first words of the line that starts a new member. */
   readonly newMachineWords: readonly string[];
+  /** A new machine needs these words as settings of its unit. */
+  readonly isForUnit: boolean;
   /** Sentences about what the cluster will do by itself. Empty if no policy applies. */
   readonly policy: readonly string[];
   /** The running change of members. */

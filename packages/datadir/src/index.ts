@@ -114,7 +114,7 @@ export {
   toMembershipChange,
   unsupportedText,
 } from "./records/membership-entries.ts";
-export { recordChange, recordedMembers } from "./records/operation-history.ts";
+export { explainedHistory, recordChange, recordedMembers } from "./records/operation-history.ts";
 export {
   allOperations,
   findOperation,

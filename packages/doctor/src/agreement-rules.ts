@@ -1,5 +1,5 @@
 /** Finds addresses that lead nowhere or to another cluster, and members that disagree. */
-import { connectionFaultOf, timelinesToKeep } from "@quorate/api";
+import { connectionFaultOf, timelinesToKeep, waitsForVote } from "@quorate/api";
 import { callFailureOf, hexId, noMember } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { repairNames } from "./connection-rules.ts";
@@ -189,7 +189,12 @@ function addressFindings({ observation }: RuleContext): Finding[] {
     }
     // A firewall may keep this machine from the peer ports, so only a closed port counts.
     const closed = peers.filter(({ isRefused }) => isRefused);
-    if (closed.length > 0 && member.view !== undefined && (members.length > 1 || isNear(member))) {
+    if (
+      closed.length > 0 &&
+      !waitsForVote(member) &&
+      member.view !== undefined &&
+      (members.length > 1 || isNear(member))
+    ) {
       const evidence = closed.map(({ url, error }) => `from this machine, ${url}: ${error}`);
       const steps = [
         {

@@ -93,6 +93,8 @@ export const findingCodes = {
     "user-certificate-expiring": "The certificate of a connected client expires soon, or has expired.",
     "users-unlimited":
       "A user without the role root has connected with credentials of the cluster key, and has all rights because authentication is off. This warning does not change the exit code.",
+    "vote-waits":
+      "An added member has caught up, but gets no vote, mostly because the others cannot call its peer port.",
   },
 } as const;
 

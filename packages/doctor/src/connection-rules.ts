@@ -1,5 +1,5 @@
 /** Finds names, certificates and firewalls that keep members from connecting, now or after their next restart. */
-import { connectionFaultOf, usesClusterKey } from "@quorate/api";
+import { connectionFaultOf, usesClusterKey, waitsForVote, restartGateAdvice } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { type Finding, groupsOf, type Step, warning } from "./finding.ts";
@@ -72,7 +72,7 @@ const kinds = {
         onlyIf: "they were replaced, and are still valid",
       },
       {
-        text: "Put the old and the new CA into --peer-trusted-ca-file of all members. etcd reads it only at its start, so restart its members one by one. Replace the certificates only after that.",
+        text: `Put the old and the new CA into --peer-trusted-ca-file of all members. etcd reads it only at its start, so restart its members one by one. Replace the certificates only after that. ${restartGateAdvice}`,
         onlyIf: "the CA changes",
       },
       {
@@ -136,7 +136,7 @@ function blockedText(from: ObservedMember, to: ObservedMember): string | undefin
 
 /** Finds members that work only over the connections that are already open. */
 export function firewallFindings({ observation }: RuleContext): Finding[] {
-  const working = observation.members.filter((one) => one.state === "healthy" && !lacksCpu(one));
+  const working = observation.members.filter((one) => one.state === "healthy" && !lacksCpu(one) && !waitsForVote(one));
   const blocked = working.flatMap((to) =>
     working.flatMap((from) => {
       const text = from === to ? undefined : blockedText(from, to);

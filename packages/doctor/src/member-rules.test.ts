@@ -52,6 +52,26 @@ test.each([
     { all: quorate, m3: { ...told("fenced", "it belongs to another timeline"), choice: "Run --keep." } },
     [{ name: "critical choice-waits", steps: ["Run --keep."] }, noTolerance],
   ],
+  [
+    "a member whose peer port the leader cannot call gets one finding about its vote",
+    {
+      size: 4,
+      all: quorate,
+      m4: {
+        isLearner: true,
+        peerPort: "closed",
+        health: { role: "pending-voter", state: "healthy", callError: "refused" },
+      },
+    },
+    [
+      {
+        name: "warning vote-waits m4",
+        evidence: ["the leader cannot call it at http://m4:2380 (refused)"],
+        steps: ["Let it listen at http://m4:2380…", "if that URL is wrong: $ ctl(m1,m2,m3) member remove a4"],
+      },
+    ],
+  ],
+  ["a learner that nobody promotes is fine", { size: 4, all: quorate, m4: { isLearner: true } }, []],
   ["one endpoint is enough to find all members", { given: urlsOf("m2") }, []],
   [
     "a dead member is named with its own silent addresses",

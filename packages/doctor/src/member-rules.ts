@@ -3,6 +3,7 @@ import {
   actionSteps,
   compareDirectories,
   connectionAdvice,
+  dataDirWords,
   connectionFaultOf,
   cutLinkAdvice,
   cutLinksIn,
@@ -13,14 +14,27 @@ import {
   newMachineWords,
   podAt,
   shellCommand,
+  startsByUnit,
+  successorText,
+  unitSteps,
   usesQuorateStart,
+  voteWaitCause,
+  waitsForVote,
   writeStallAdvice,
 } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { RuleContext } from "./rule-context.ts";
 import { linkFaultsIn } from "./connection-rules.ts";
 import { critical, type Finding, type Step, warning } from "./finding.ts";
-import { ageSecondsOf, hasLeader, type ObservedMember, processesIn, reachesQuorum, startOf } from "./observation.ts";
+import {
+  ageSecondsOf,
+  hasLeader,
+  type Observation,
+  type ObservedMember,
+  processesIn,
+  reachesQuorum,
+  startOf,
+} from "./observation.ts";
 import { lostQuorum } from "./lost-quorum.ts";
 import { lacksCpu, slownessSteps } from "./slowness-rules.ts";
 
@@ -175,6 +189,27 @@ function lagging(c: RuleContext, member: ObservedMember, lag: number): Finding {
   return finding("lags behind the others", [...c.steps(member, "read-log"), advice]);
 }
 
+/** Each join passes through this state for a moment, so it needs a cause, or must have lasted. */
+function voteWait(c: RuleContext, member: ObservedMember): Finding | undefined {
+  if (!waitsForVote(member)) return undefined;
+  const callError = member.callError || callErrorAt(c.observation, member);
+  const before = c.before(member);
+  if (callError === "" && (before === undefined || !waitsForVote(before))) return undefined;
+  const seen = { ...member, callError };
+  return warning("vote-waits", member.label, {
+    title: `${member.label} has caught up, but its vote waits`,
+    evidence: [voteWaitCause(seen) || "it is still a pending voter"],
+    steps: c.advice(seen),
+  });
+}
+
+/** Returns the error of the new connections that the leader has just tried, if all have failed. */
+function callErrorAt({ members, status }: Observation, { peerUrls }: ObservedMember): string {
+  const tried = members.find(({ id }) => id === status.leader)?.view?.health?.connections ?? [];
+  const errors = tried.flatMap(({ peerUrl, error }) => (peerUrls.includes(peerUrl) ? error : []));
+  return errors.includes("") ? "" : (errors[0] ?? "");
+}
+
 function findingOf(c: RuleContext, member: ObservedMember): Finding | undefined {
   const { label, state, view } = member;
   const flapping = flappingEvidence(c, member);
@@ -204,12 +239,30 @@ function findingOf(c: RuleContext, member: ObservedMember): Finding | undefined 
   if (state === "unreachable") {
     return warning("member-dead", label, {
       title: `${label} does not answer`,
-      evidence: addressEvidence(c, member),
+      evidence: [...addressEvidence(c, member), ...[successorText(member) ?? []].flat()],
       steps: c.advice(member),
     });
   }
   const lag = lagOf(c, member);
-  return lag === 0 ? undefined : lagging(c, member, lag);
+  return (lag === 0 || member.callError !== "" ? undefined : lagging(c, member, lag)) ?? voteWait(c, member);
+}
+
+/** @param words the command line of the new machine. */
+function growthSteps(members: readonly ObservedMember[], words: readonly string[]): Step[] {
+  if (usesQuorateStart(members) && members.every(({ peerUrls }) => podAt(peerUrls) !== undefined))
+    return [{ text: "Add a voter. Raise the number of replicas." }];
+  if (!startsByUnit(members))
+    return [
+      {
+        text: "Add a voter. Run this on a new machine, with its name and --data-dir.",
+        command: shellCommand(...words),
+      },
+    ];
+  const machine = { name: "NAME", startMode: "start", peerUrls: [] } as const;
+  const steps = actionSteps(machine, unitSteps([...words, ...dataDirWords(members, "NAME")]));
+  return steps.map((step, at) =>
+    at === 0 ? { ...step, text: `Add a voter, with a name for NAME. ${step.text}` } : step,
+  );
 }
 
 function toleranceFindings(c: RuleContext): Finding[] {
@@ -222,22 +275,16 @@ function toleranceFindings(c: RuleContext): Finding[] {
     ];
   }
   const ill = members.filter(({ role, state }) => role === "voter" && state !== "healthy").map(({ label }) => label);
-  const command = shellCommand(
-    ...newMachineWords(members, [c.observation.own[0]?.endpoint.text ?? "URL"]),
-    "--name",
-    "NAME",
-  );
-  const grow =
-    usesQuorateStart(members) && members.every(({ peerUrls }) => podAt(peerUrls) !== undefined)
-      ? { text: "Add a voter. Raise the number of replicas." }
-      : { text: "Add a voter. Run this on a new machine, with its name and --data-dir.", command };
+  const words = [...newMachineWords(members, [c.observation.own[0]?.endpoint.text ?? "URL"]), "--name", "NAME"];
+  const command = shellCommand(...words);
+  const grow = growthSteps(members, words);
   const apply = c.ctl(["member", "apply", "--remove", "OLD", "--add", "NAME=PEER_URL@ZONE"]);
   const replace = "Replace a voter of that zone by one in another zone. Run this";
   const move = usesQuorateStart(members)
     ? { text: `${replace}, and then start the new machine.`, command: apply }
     : { text: `${replace} on the new machine.`, command: `${command} --zone ZONE --replace OLD` };
   const findings = (status.operation === "" ? layoutWarnings(members) : []).map(({ code, problem, advice }) =>
-    warning(code, "", { title: problem, evidence: [advice], steps: [code === "even-voters" ? grow : move] }),
+    warning(code, "", { title: problem, evidence: [advice], steps: code === "even-voters" ? grow : [move] }),
   );
   const cuts = cutLinksIn(layoutOfStatus(status).members);
   if (cuts.length > 0) {
@@ -253,9 +300,14 @@ function toleranceFindings(c: RuleContext): Finding[] {
       `${status.voters - ill.length} of ${status.voters} voters are healthy, and ${status.quorum} are needed`,
       ...cuts,
     ],
-    steps: [
-      broken.length === 0 ? grow : { text: `Repair ${broken.join(", ")} first. Until then, restart no other member.` },
-    ],
+    steps:
+      broken.length === 0
+        ? grow
+        : [
+            {
+              text: `Repair ${broken.join(", ")} first. Restart no other member before \`quoratectl member status --can-stop NAME\` succeeds.`,
+            },
+          ],
   });
   return [tolerance, ...findings];
 }

@@ -1,4 +1,5 @@
 /** Finds peer ports that give more to a caller than the client port does. */
+import { restartGateAdvice } from "@quorate/api";
 import { type RuleContext, flagOf } from "./rule-context.ts";
 import { type Finding, groupsOf, warning } from "./finding.ts";
 import type { ObservedMember } from "./observation.ts";
@@ -12,7 +13,7 @@ const weaknesses = {
   },
   shared: {
     evidence: "the peer port trusts a CA of the clients, so each user with a certificate can pose as a member",
-    step: "List the common names of all members in --peer-cert-allowed-cn, and restart one member at a time. Or give the members a CA of their own.",
+    step: `List the common names of all members in --peer-cert-allowed-cn, and restart one member at a time. Or give the members a CA of their own. ${restartGateAdvice}`,
   },
 } as const;
 

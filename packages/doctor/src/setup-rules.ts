@@ -1,4 +1,5 @@
 /** Finds different versions, TLS flags that enforce nothing, and a peer URL that nobody has chosen. */
+import { restartGateAdvice } from "@quorate/api";
 import { hexId, plural } from "@quorate/base";
 import { isTooOld, oldestPeerRelease, upgradeAdvice } from "@quorate/base/release";
 import { certificateFindings } from "./certificate-rules.ts";
@@ -31,8 +32,7 @@ function versionFindings({ observation }: RuleContext): Finding[] {
   const evidence = groupsOf(running, textOf).map(
     (members) => `${members.map(({ label }) => label).join(", ")}: ${textOf(members[0])}`,
   );
-  const finish =
-    "Finish the upgrade: save a backup, then restart one member at a time with the same program and --etcd-version, and the leader last.";
+  const finish = `Finish the upgrade: save a backup, then restart one member at a time with the same program and --etcd-version, and the leader last. ${restartGateAdvice}`;
   const hasGap =
     [...releases].some(isTooOld) && [...releases].some((one) => one !== oldestPeerRelease && !isTooOld(one));
   const steps = [{ text: hasGap ? upgradeAdvice : finish }];

@@ -1,5 +1,5 @@
 /** Finds alarms, full or wasteful databases, and a key index that fills the memory. */
-import { alarmName, alarmsOfStatuses, stopsWrites } from "@quorate/api";
+import { alarmName, alarmsOfStatuses, stopsWrites, restartGateAdvice } from "@quorate/api";
 import { type RuleContext, flagOf } from "./rule-context.ts";
 import { diskFindings } from "./disk-rules.ts";
 import { counted, critical, type Finding, sizeText, type Step, warning } from "./finding.ts";
@@ -98,7 +98,7 @@ function indexFindings(c: RuleContext, isShrunk: boolean): Finding[] {
   const isOff = members.some(({ view }) => view?.metrics?.value("quorate_compact_near_quota") === 0);
   const compact = isOff ? [compactNearQuota(c)] : compaction(c);
   const raise = {
-    text: "Delete keys, shorten the retention, or restart the members one by one with more memory and a higher --memory-limit.",
+    text: `Delete keys, shorten the retention, or restart the members one by one with more memory and a higher --memory-limit. ${restartGateAdvice}`,
     onlyIf: "the finding stays or returns",
   };
   return [
@@ -126,7 +126,7 @@ function quotaFindings(c: RuleContext): Finding[] {
   });
   const shrink = full.length === 0 ? [] : [...compaction(c), ...defragmentations(c, members)];
   const raise = {
-    text: "Delete keys, or restart the members one by one with a higher --quota-backend-bytes.",
+    text: `Delete keys, or restart the members one by one with a higher --quota-backend-bytes. ${restartGateAdvice}`,
     onlyIf: "the database is still nearly full",
   };
   if (!hasAlarm)

@@ -51,6 +51,7 @@ export class Machines {
   readonly #folder: string;
   readonly #ports: readonly number[];
   #electionMs = 500;
+  #settings = "";
   readonly #processes: Map<string, Program> = new Map();
   /** The program of a unit, if it is not `quorate` of this release. */
   readonly programs: Map<string, string> = new Map();
@@ -72,9 +73,15 @@ export class Machines {
     return rpc;
   }
 
-  /** Does the same with `quorate start`, as docs/systemd.md says. @param program `quorate` of another release. */
-  static async found(scope: Scope, electionMs = 500, program?: string): Promise<Machines> {
+  /**
+   * Does the same with `quorate start`, as docs/systemd.md says.
+   *
+   * @param program `quorate` of another release.
+   * @param settings further lines for each machine.
+   */
+  static async found(scope: Scope, electionMs = 500, program?: string, settings = ""): Promise<Machines> {
     const rpc = new Machines(scope, await freePorts(2));
+    rpc.#settings = settings;
     rpc.#electionMs = electionMs;
     if (program !== undefined) for (const name of names) rpc.programs.set(name, program);
     const run = (block = ""): Promise<string> =>
@@ -89,7 +96,7 @@ export class Machines {
   /** Starts a machine with `quorate start`. It needs its URLs, because it has the addresses of all machines here. */
   add(name: string, firstStart?: string): Promise<void> {
     const urls = "ETCD_LISTEN_PEER_URLS=https://10.0.0.1:2380\nETCD_LISTEN_CLIENT_URLS=https://10.0.0.1:2379\n";
-    return this.#boot(name, documentedSettings("systemd.md") + urls, firstStart);
+    return this.#boot(name, documentedSettings("systemd.md") + urls + this.#settings, firstStart);
   }
 
   /** Gives a machine the settings with etcd's flags, and runs `firstStart` there. */

@@ -483,6 +483,9 @@ export interface MemberHealth {
   slowness: Slowness[];
   starts: number;
   fenceKind: string;
+  isUnderUnit: boolean;
+  callError: string;
+  successor: Successor | undefined;
 }
 
 /** Returns a `MemberHealth` with every field at its default. */
@@ -519,11 +522,22 @@ export function newMemberHealth(): MemberHealth {
     slowness: [],
     starts: 0,
     fenceKind: "",
+    isUnderUnit: false,
+    callError: "",
+    successor: undefined,
   };
 }
 
 /** Writes the fields of `m` before the bytes that `w` already contains. */
 export function writeMemberHealth(w: Writer, m: Partial<MemberHealth>): void {
+  if (m.successor !== undefined) {
+    const end = w.mark();
+    writeSuccessor(w, m.successor);
+    w.uvarint(end - w.mark());
+    w.uvarint(346);
+  }
+  w.stringField(338, m.callError);
+  w.boolField(328, m.isUnderUnit);
   w.stringField(322, m.fenceKind);
   w.numberField(240, m.starts);
   if (m.slowness !== undefined) {
@@ -706,11 +720,20 @@ export function readMemberHealth(r: Reader, end: number): MemberHealth {
       case 322:
         m.fenceKind = r.string();
         break;
+      case 328:
+        m.isUnderUnit = r.bool();
+        break;
+      case 338:
+        m.callError = r.string();
+        break;
+      case 346:
+        m.successor = readSuccessor(r, r.lengthEnd());
+        break;
       default:
-        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 40]);
+        r.skipUnknown(tag, [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 40, 41, 42, 43]);
     }
     fields += 1;
-    if (fields > 25) r.countExtraField();
+    if (fields > 28) r.countExtraField();
   }
   r.expectEnd(end);
   return m;
@@ -721,6 +744,71 @@ export function decodeMemberHealth(bytes: Uint8Array): MemberHealth {
   const r = startReader(bytes);
   try {
     return readMemberHealth(r, bytes.length);
+  } finally {
+    r.release();
+  }
+}
+
+/** `quoratepb.Successor` */
+export interface Successor {
+  peerUrls: string[];
+  replaceAfterMs: number;
+}
+
+/** Returns a `Successor` with every field at its default. */
+export function newSuccessor(): Successor {
+  return {
+    peerUrls: [],
+    replaceAfterMs: 0,
+  };
+}
+
+/** Writes the fields of `m` before the bytes that `w` already contains. */
+export function writeSuccessor(w: Writer, m: Partial<Successor>): void {
+  w.numberField(16, m.replaceAfterMs);
+  if (m.peerUrls !== undefined) {
+    for (let i = m.peerUrls.length - 1; i >= 0; i--) {
+      w.string(m.peerUrls[i] as string);
+      w.uvarint(10);
+    }
+  }
+}
+
+/** Returns the encoded message in a new buffer. */
+export function encodeSuccessor(m: Partial<Successor>): Uint8Array {
+  const w = startWriter();
+  writeSuccessor(w, m);
+  return w.finish();
+}
+
+/** Reads the fields up to `end`. Byte fields alias the reader's buffer. */
+export function readSuccessor(r: Reader, end: number): Successor {
+  const m = newSuccessor();
+  let fields = 0;
+  while (r.at < end) {
+    const tag = r.tag(end);
+    switch (tag) {
+      case 10:
+        m.peerUrls.push(r.string());
+        continue;
+      case 16:
+        m.replaceAfterMs = r.uint64();
+        break;
+      default:
+        r.skipUnknown(tag, [1, 2]);
+    }
+    fields += 1;
+    if (fields > 1) r.countExtraField();
+  }
+  r.expectEnd(end);
+  return m;
+}
+
+/** Decodes a message. Byte fields alias `bytes`. @throws ProtoError if the input is malformed. */
+export function decodeSuccessor(bytes: Uint8Array): Successor {
+  const r = startReader(bytes);
+  try {
+    return readSuccessor(r, bytes.length);
   } finally {
     r.release();
   }

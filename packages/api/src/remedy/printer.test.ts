@@ -41,6 +41,8 @@ const wanted: Record<ActionName, Partial<Record<ReportedStartMode | Host, RegExp
   join: { start: usual, etcd: added, unknown: added, pod: added, other: /quorate join CLIENT_URL --name m1/ },
   replace: { pod: /^Keep its volume.*delete pod q-1$/, other: /^Stop it.* mv .*Start it/ },
   "add-another": { other: /member add NAME/ },
+  "add-to-unit": { other: /member add NAME.*member\.env.*enable --now/ },
+  "end-wait": { other: /ctl member remove a1/ },
   remove: { other: /ctl member remove a1/ },
   "update-url": { start: /^$/, other: /ctl member update a1/ },
 };
@@ -68,6 +70,7 @@ test.each(onHosts("etcd", "flags", "start", "unknown"))(
       ...paths,
     };
     for (const [action, patterns] of Object.entries(wanted)) {
+      if (host === "pod" && action === "add-to-unit") continue;
       const text = textOf(actionSteps(machine, [action]));
       expect(text, action).toMatch(patterns[startMode] ?? patterns[host] ?? patterns.other);
       const own = clauseFor({ ...machine, own: { listsOthers: false } }, action);
@@ -115,6 +118,13 @@ test("no action for a member of quorate dev names a service manager, and its log
   const dev = { key: 1, logFile: "/my dir/m1.log" };
   const machine: AdvisedMachine = { name: "m1", startMode: "flags", peerUrls: [urls.host], dev };
   for (const one of [machine, { ...machine, dev: {} }])
-    expect(textOf(actionSteps(one, Object.keys(wanted)))).not.toMatch(/systemctl|journalctl|undefined/);
+    expect(
+      textOf(
+        actionSteps(
+          one,
+          Object.keys(wanted).filter((action) => action !== "add-to-unit"),
+        ),
+      ),
+    ).not.toMatch(/systemctl|journalctl|undefined/);
   expect(actionSteps(machine, ["read-log"])[0].command).toBe("tail -n 100 '/my dir/m1.log'");
 });

@@ -5,6 +5,7 @@
 import { hexId } from "@quorate/base";
 import { shellCommand, shellWord } from "../advice.ts";
 import type { AdvisedMachine } from "./machine.ts";
+import { enableUnit, settingsFile } from "./new-machine.ts";
 
 export interface Wording {
   /** An imperative in lower case, without a full stop. */
@@ -21,7 +22,8 @@ type ProcessAction = "stop" | "restart" | "read-log";
 type FileAction = "move-away" | "keep-copy";
 type StartAction = "start" | "start-old" | "first-start" | "trust-copy" | "force";
 /** After `move-away`: `rejoin` is for a cluster that still lists the member, `add` and `join` for one that does not. */
-type MemberAction = "rejoin" | "add" | "join" | "replace" | "add-another" | "remove" | "update-url";
+type MemberAction =
+  "rejoin" | "add" | "join" | "replace" | "add-another" | "add-to-unit" | "remove" | "end-wait" | "update-url";
 export type ActionName = ProcessAction | FileAction | StartAction | MemberAction;
 
 /** A verdict words an action itself if no other verdict has it. */
@@ -126,7 +128,7 @@ const table: Readonly<Record<ActionName, (m: AdvisedMachine) => OperatorAction |
     const other = m.startMode === "unknown" ? ", or with its command line of `quorate start`" : "";
     const clause = start(m, `with the settings that this has printed${other}`);
     return [
-      { clause: `add ${m.name} when all members are healthy`, run },
+      { clause: `add ${m.name} when \`${change(m, "status", "--wait", "2m")}\` succeeds`, run },
       { clause, run: kubectl(m, "delete pod") },
     ];
   },
@@ -140,6 +142,15 @@ const table: Readonly<Record<ActionName, (m: AdvisedMachine) => OperatorAction |
     clause: "add a new machine, and start it with the settings that this prints",
     run: change(m, "add", "NAME", "--peer-urls=URL"),
   }),
+  "add-to-unit": (m) => [
+    { clause: "add a new machine", run: change(m, "add", "NAME", "--peer-urls=URL") },
+    {
+      clause: `copy a member's ${settingsFile} there, put in its own URLs and the settings that this has printed, and start its unit`,
+      note: "The user quorate must own its keys.",
+      run: enableUnit,
+    },
+  ],
+  "end-wait": (m) => ({ clause: `remove ${m.name}, which ends that wait`, run: change(m, "remove", idOf(m)) }),
   remove: (m) => ({ clause: `remove ${m.name}`, run: change(m, "remove", idOf(m)) }),
   // `quorate start` records a new address by itself.
   "update-url": (m) =>

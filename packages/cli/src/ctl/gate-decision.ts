@@ -19,6 +19,8 @@ import {
   type PlanStep,
   quorumOf,
   type Voter,
+  voteWaitCause,
+  waitsForVote,
 } from "@quorate/api";
 import { hexId, noMember, parseHexId, plural } from "@quorate/base";
 import type { RollCall } from "@quorate/client";
@@ -84,7 +86,8 @@ function comingConfigurations({ status, steps = [] }: GateFacts): Configuration[
   const done = ofSteps.findLastIndex((step) => step.map((half) => half.join()).join(" ") === now);
   const byName = (name: string): MemberHealth | string => members.find((row) => nameOrId(row) === name) ?? name;
   const pending = members.filter(
-    ({ role, state }) => role === "pending-voter" && ["healthy", "catching-up"].includes(state),
+    ({ role, state, callError }) =>
+      role === "pending-voter" && callError === "" && ["healthy", "catching-up"].includes(state),
   );
   return [
     ...ofSteps.slice(done + 1).map((step) => ({
@@ -141,10 +144,11 @@ function obstaclesToStop(facts: GateFacts, counted: readonly MemberHealth[], fau
 
 /** The members that are about to vote count as missing, so that a script does not go on in the middle of a join. */
 function obstaclesToHealth({ members, operation, policy }: ClusterStatusResponse, faults: readonly string[]): string[] {
-  const pending = members.filter(({ role }) => role === "pending-voter");
+  const pending = members.filter((row) => row.role === "pending-voter" || waitsForVote(row));
+  const waitOf = (row: MemberHealth): string => `waits for its vote${row.callError && `: ${voteWaitCause(row)}`}`;
   return [
     ...faults,
-    ...pending.map((row) => `${nameOrId(row)} ${row.state === "healthy" ? "waits for its vote" : `is ${row.state}`}.`),
+    ...pending.map((row) => `${nameOrId(row)} ${row.state === "healthy" ? waitOf(row) : `is ${row.state}`}.`),
     ...(operation === "" ? [] : [`Operation ${operation} is running.`]),
     ...(operation === "" && policy?.next && policy.inMs === 0 ? [`The policy is about to act: ${policy.next}.`] : []),
   ];

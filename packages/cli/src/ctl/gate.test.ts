@@ -31,6 +31,7 @@ const traits: Record<string, Partial<MemberHealth>> = {
   spare: { role: "learner", isSpare: true },
   standby: { role: "learner", isSpare: true, isStandby: true },
   pending: { role: "pending-voter" },
+  closed: { callError: "refused" },
 };
 
 /** Each word describes one member, from m1 on. m1 leads. */
@@ -92,6 +93,7 @@ test.each([
   ["ok ok ok pending", "m2,m4", /m4 is about to get its vote\. Then only 2 of 4/],
   ["ok pending", "m2", /m2 is about to get its vote/],
   ["ok pending+unstarted", "m2", open],
+  ["ok pending+closed", "m2", open],
 ])("of the members %j, --can-stop %s finds %s", (text, named, expected) => {
   expect(obstaclesOf(text, named)).toMatch(expected);
 });
@@ -104,6 +106,7 @@ test.each([
   ["ok silent ok", /^m2 has not answered/],
   ["ok ok out+behind in", /^m3 is catching-up/],
   ["ok ok ok pending", /^m4 waits for its vote/],
+  ["ok ok ok learner+closed", /^m4 waits for its vote: the leader cannot call it/],
   ["ok ok ok pending+unstarted", /^m4 is unstarted/],
 ])("of the members %j, --wait alone finds %s", (text, expected) => {
   expect(obstaclesOf(text, "")).toMatch(expected);

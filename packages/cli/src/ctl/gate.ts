@@ -1,8 +1,8 @@
 /** Collects the facts for `member status --can-stop` and `--wait`, again and again until the gate opens. */
-import { type ClusterStatusResponse, KvError, type MemberHealth } from "@quorate/api";
+import { type ClusterStatusResponse, fitLines, KvError, type MemberHealth } from "@quorate/api";
 import { AbortError, durationText, escapeControls } from "@quorate/base";
 import { type Caller, Client, isTemporary, type RequestOptions, takeRollCall } from "@quorate/client";
-import { CommandError, Exit } from "../io.ts";
+import { CommandError, Exit, outputColumns } from "../io.ts";
 import { goQuote } from "../print/go-text.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { type GateVerdict, isMeantBy, judgeGate } from "./gate-decision.ts";
@@ -82,10 +82,8 @@ export async function awaitGate(c: Context, { words, waitMs }: GateRequest): Pro
       // A reason can have numbers that change with each check.
       const why = last instanceof CommandError ? "No endpoint tells the status." : last.obstacles.join(" ");
       const kind = why.replaceAll(/: [^]*?\.(?= |$)/g, "");
-      if (kind !== told)
-        c.io.err(
-          `Waiting up to ${durationText(1000 * Math.ceil((endMs - c.io.nowMs()) / 1000))}. ${escapeControls(why)}\n`,
-        );
+      const left = durationText(1000 * Math.ceil((endMs - c.io.nowMs()) / 1000));
+      if (kind !== told) c.io.err(fitLines(`Waiting up to ${left}. ${escapeControls(why)}\n`, outputColumns(c.io)));
       told = kind;
       await c.io.sleep(retryMs, late.signal);
     } while (!late.signal.aborted);

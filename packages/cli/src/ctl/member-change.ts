@@ -6,11 +6,12 @@ import {
   outcomeText,
   type Plan,
   stateOfOperation,
+  startsByUnit,
 } from "@quorate/api";
 import { AbortError } from "@quorate/base";
 import { type ChangeRequest, type Client, type Edit, isUnsupported } from "@quorate/client";
 import { confirm } from "../confirm.ts";
-import { CommandError, Exit } from "../io.ts";
+import { CommandError, Exit, outputColumns } from "../io.ts";
 import type { Option } from "../pflag.ts";
 import { historyText, operationJson, planJson, planText } from "../print/operations.ts";
 import type { CtlCommand } from "./command.ts";
@@ -128,7 +129,7 @@ async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
   // Discover the other members first, because the change may remove the only endpoint.
   await client.findMembers();
   const startLine = (edit: MemberEdit, operation: Operation): string => joinLine(edit, operation, members, c.endpoints);
-  const view = new OperationView(c.io, print, startLine);
+  const view = new OperationView(c.io, print, startLine, startsByUnit(members));
   const instead = "Nothing was changed. Leave out --no-wait, so that this tool takes the steps.";
   const operation = c.options.bool("no-wait")
     ? await askQuorate(client.membership.apply(request), instead)
@@ -209,7 +210,7 @@ const history: CtlCommand = {
       "If the cluster has a member of this release, ask that one.",
     );
     if (form === "json") printJson(c, { operations: operations.map(operationJson) });
-    else c.io.out(historyText(operations, form === "table"));
+    else c.io.out(historyText(operations, form === "table", outputColumns(c.io)));
     return Exit.success;
   },
 };

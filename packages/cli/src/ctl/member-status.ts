@@ -1,7 +1,7 @@
 /** The command member status. */
-import { type ClusterStatusResponse, encodeClusterStatusResponse } from "@quorate/api";
+import { type ClusterStatusResponse, encodeClusterStatusResponse, fitLines } from "@quorate/api";
 import { durationText, escapeControls } from "@quorate/base";
-import { CommandError, Exit } from "../io.ts";
+import { CommandError, Exit, outputColumns } from "../io.ts";
 import { clusterStatusJson, statusText } from "../print/cluster-status.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
@@ -10,7 +10,10 @@ import { awaitGate, type GateRequest, gateRequestOf } from "./gate.ts";
 function print(c: Context, form: string, status: ClusterStatusResponse, gate?: object): void {
   if (form === "json") c.io.out(clusterStatusJson(status, gate));
   else if (form === "protobuf") c.io.out(encodeClusterStatusResponse(status));
-  else c.io.out(c.adapt(statusText(status, { isBoxed: form === "table", endpoints: c.endpoints })));
+  else {
+    const fitting = { adapt: (text: string) => c.adapt(text), columns: outputColumns(c.io) };
+    c.io.out(statusText(status, { isBoxed: form === "table", endpoints: c.endpoints, ...fitting }));
+  }
 }
 
 /** Prints the status of the last check. @throws CommandError that names what is missing. */
@@ -23,7 +26,11 @@ async function passGate(c: Context, form: string, request: GateRequest): Promise
   if (!ok) {
     const what = words.length > 0 ? `${named} cannot stop` : "not all voters are healthy";
     const message = waitMs > 0 ? `${what}, even after ${durationText(waitMs)}` : `${what} now`;
-    throw new CommandError(Exit.error, message, obstacles.map(escapeControls).join("\n"));
+    throw new CommandError(
+      Exit.error,
+      message,
+      fitLines(obstacles.map(escapeControls).join("\n"), outputColumns(c.io)),
+    );
   }
   if (form === "json" || form === "protobuf") return;
   const result = words.length > 0 ? `${named} can stop now.` : "All voters are healthy.";

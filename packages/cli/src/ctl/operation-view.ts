@@ -2,6 +2,8 @@
 import {
   actionOf,
   type CatchUp,
+  dataDirWords,
+  fitLines,
   isAddition,
   type MemberEdit,
   type MemberHealth,
@@ -9,13 +11,16 @@ import {
   type Operation,
   shellCommand,
   stateOfOperation,
+  startsByUnit,
+  unitScript,
+  unitScriptIntro,
   usesQuorateStart,
   lagAdvice,
   timeLeftText,
   transferProgress,
 } from "@quorate/api";
 import { escapeControls, noMember } from "@quorate/base";
-import type { Io } from "../io.ts";
+import { type Io, outputColumns } from "../io.ts";
 import { LiveBlock } from "../live-block.ts";
 import { humanBytes } from "../print/go-text.ts";
 
@@ -25,7 +30,7 @@ const waitShownMs = 2000;
 /** Without a terminal, the progress of a transfer is printed this often. */
 const progressShownMs = 5000;
 
-/** Returns the command line that starts a new member. @param members the current members. */
+/** Returns the command line that starts a new member, or the lines for its unit. @param members the current members. */
 export function joinLine(
   edit: MemberEdit,
   { id, plan }: Operation,
@@ -37,14 +42,15 @@ export function joinLine(
   const running = members.filter(({ role, state }) => role === "voter" && state === "healthy");
   const staying = running.filter((member) => !isLeaving(member));
   const urls = (staying.length > 0 ? staying : running).flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
-  return shellCommand(
+  const words = [
     ...newMachineWords(members, urls.length > 0 ? urls : endpoints),
     ...["--name", edit.member],
     ...["--initial-advertise-peer-urls", edit.peerUrls.join()],
     ...(edit.zone === "" ? [] : ["--zone", edit.zone]),
     // If the tool takes the steps, it also promotes the learner.
     ...((actionOf(edit) === "add-learner" || id === "") && !usesQuorateStart(members) ? ["--learner"] : []),
-  );
+  ];
+  return startsByUnit(members) ? unitScript([...words, ...dataDirWords(members, edit.member)]) : shellCommand(...words);
 }
 
 function barLine(member: string, share: number, text: string): string {
@@ -62,6 +68,7 @@ export class OperationView {
   readonly #block: LiveBlock;
   readonly #print: (text: string) => void;
   readonly #startLine: (edit: MemberEdit, operation: Operation) => string;
+  readonly #isForUnit: boolean;
   readonly #announced: Set<string> = new Set();
   /** The first measurement of each learner and unit. */
   readonly #firsts: Map<string, { readonly atMs: number; readonly left: number }> = new Map();
@@ -70,7 +77,13 @@ export class OperationView {
   #waiting = { text: "", sinceMs: 0, isPrinted: true };
   #nextProgressMs = 0;
 
-  constructor(io: Io, print: (text: string) => void, startLine: (edit: MemberEdit, operation: Operation) => string) {
+  constructor(
+    io: Io,
+    print: (text: string) => void,
+    startLine: (edit: MemberEdit, operation: Operation) => string,
+    isForUnit = false,
+  ) {
+    this.#isForUnit = isForUnit;
     this.#io = io;
     this.#block = new LiveBlock((text) => io.err(text), io.terminalSize);
     this.#print = print;
@@ -91,9 +104,11 @@ export class OperationView {
     }
     if (state !== "running" || ending !== "") return;
     for (const edit of plan.edits.filter((one) => isAddition(one) && one.id !== noMember)) {
-      this.#once(
-        `\nStart ${edit.member} on its machine. Add its --data-dir and your usual flags:\n\n  ${this.#startLine(edit, operation)}\n\n`,
-      );
+      const intro = this.#isForUnit
+        ? unitScriptIntro(edit.member)
+        : `Start ${edit.member} on its machine. Add its --data-dir and your usual flags:`;
+      const commands = this.#startLine(edit, operation).replaceAll(/^/gm, "  ");
+      this.#once(`\n${fitLines(intro, outputColumns(this.#io))}\n\n${commands}\n\n`);
     }
     if (plan.isSingleSteps && operation.id !== "")
       for (const text of plan.missingGuarantees) this.#once(`Warning: ${escapeControls(text)}\n`);

@@ -119,6 +119,13 @@ test.each([
   [/^DEGRADED: m3 lacks CPU[^]*CPUWeight/, true, { slowness: [{ cause: "cpu", evidence: "90 ms" }] }, {}],
   [/^DEGRADED: m3 is catching-up/, true, { state: "catching-up", transfer: { obstacle: "" } }, {}],
   [/^DEGRADED: m3 does not catch up/, true, { state: "catching-up", transfer: { obstacle: "failing" } }, {}],
+  [/^DEGRADED: m3 waits for its vote[^]*leader's log/, true, { role: "pending-voter" }, {}],
+  [
+    /^DEGRADED: m3 waits[^]*cannot call it.*refused[^]*open that port/,
+    true,
+    { role: "learner", callError: "refused" },
+    {},
+  ],
   [/^DEGRADED.*electing/, true, {}, { leader: 0n }],
   [/^All members are healthy, but/, true, {}, { listsAlarms: false }],
   [/^OK/, true, {}, { alarms: [{ memberId: 0n, alarm: 9 }] }],
@@ -126,17 +133,18 @@ test.each([
   expect(statusText({ ...statusOf(hasQuorum, {}, {}, third), ...more }, invocation)).toMatch(line);
 });
 
-test.each([
-  ["a member lacks CPU", true, { slowness: [{ cause: "cpu", evidence: "90 ms" }] }, {}],
-  ["a member has a slow disk", true, { slowness: [{ cause: "wal", evidence: "900 ms" }] }, {}],
-  ["a member catches up", false, { state: "catching-up" }, {}],
-  ["a member is down", false, dead, {}],
-  ["a link between the followers is cut", false, { cutFrom: [0xa2n] }, {}],
-  ["writes stall", false, {}, { writeStall: "why" }],
-])("when %s, member status has the lines that allow the next restart: %s", (_, isAllowed, third, more) => {
-  const text = statusText({ ...statusOf(true, {}, {}, third), ...more }, invocation);
-  expect(text).not.toMatch(/^OK/);
-  expect(/has a quorum\. Healthy voters: 3 of 3\..*\nIt can lose 1 member/.test(text), text).toBe(isAllowed);
+test("in a terminal, member status wraps its advice after it has added the credentials, and keeps its table", () => {
+  const status = statusOf(true, { contacts: "h1", zone: "z".repeat(50) }, {}, dead);
+  const adapt = (text: string): string =>
+    text.replaceAll("`quoratectl ", `\`quoratectl --credentials ${"c".repeat(40)} `);
+  const lines = statusText(status, { ...invocation, adapt, columns: 80 }).split("\n");
+  expect(lines.filter((line) => line.length > 80).map((line) => line.split(" ")[0])).toEqual([
+    "NAME",
+    "m1",
+    "m2",
+    "m3",
+  ]);
+  expect(lines.join("\n")).toMatch(/^ +quoratectl --credentials c+ .*\\\n +.*member remove a3$/m);
 });
 
 test("member status shows an alarm in both formats, and does not say that there is nothing to do", () => {

@@ -2,6 +2,7 @@
 import {
   alarmName,
   type ClusterStatusResponse,
+  fitLines,
   halvesOf,
   lagText,
   type MemberHealth,
@@ -38,6 +39,8 @@ export function clusterStatusJson(status: ClusterStatusResponse, gate?: object):
     transfer: member.transfer,
     ...(slownessOf(member, status.members).length > 0 && { slowness: slownessOf(member, status.members) }),
     ...(member.outdatedKey !== "" && { outdatedKey: member.outdatedKey }),
+    ...(member.callError !== "" && { callError: member.callError }),
+    ...(member.successor && { successor: member.successor.peerUrls }),
     peerUrls: member.peerUrls,
     clientUrls: member.clientUrls,
   }));
@@ -99,11 +102,19 @@ function quorumLines(status: ClusterStatusResponse): string[] {
   ];
 }
 
-/** Returns the verdict, the table, and what to do next. Its commands have no credentials; `adaptAdvice` adds them. */
-export function statusText(
-  status: ClusterStatusResponse,
-  invocation: { readonly endpoints: readonly string[]; readonly isBoxed: boolean },
-): string {
+interface StatusInvocation {
+  readonly endpoints: readonly string[];
+  readonly isBoxed: boolean;
+  /** Adds the credentials of the user to the commands in a text. */
+  readonly adapt?: (text: string) => string;
+  /** The width of the terminal. Without one, no line is wrapped. */
+  readonly columns?: number;
+}
+
+/** Returns the verdict, the table, and what to do next. */
+export function statusText(status: ClusterStatusResponse, invocation: StatusInvocation): string {
+  const { adapt = (text) => text, columns: width = Number.POSITIVE_INFINITY } = invocation;
+  const prose = (text: string): string => fitLines(adapt(text), width);
   const sorted = [...status.members].sort((a, b) =>
     printableName(a).localeCompare(printableName(b), "en", { numeric: true }),
   );
@@ -116,7 +127,9 @@ export function statusText(
     const next =
       escapeControls(choice) ||
       "Ask a voter, or raise --command-timeout. If the voters stay silent, `quoratectl doctor` prints the steps.";
-    return [title, table, `The quorum is unknown (${escapeControls(quorumDoubt)}).`, `${next}\n`].join("\n");
+    return [prose(title), table, prose(`The quorum is unknown (${escapeControls(quorumDoubt)}).\n${next}\n`)].join(
+      "\n",
+    );
   }
   // Hide an idle policy while the cluster has a problem. Its "Nothing to do" would read as a verdict on the cluster.
   const isIdle = status.policy?.next === "" && status.policy.notes.length === 0;
@@ -137,5 +150,5 @@ export function statusText(
       ? []
       : [["Missing guarantees:", ...missingGuarantees.map((text) => `  ${escapeControls(text)}`)]]),
   ].filter((lines) => lines.length > 0);
-  return [title, table, ...paragraphs.map((lines) => `${lines.join("\n")}\n`)].join("\n");
+  return [prose(title), table, ...paragraphs.map((lines) => prose(`${lines.join("\n")}\n`))].join("\n");
 }

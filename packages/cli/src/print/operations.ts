@@ -2,6 +2,7 @@
 import {
   canLoseText,
   editText,
+  fitAdvice,
   type MemberEdit,
   type Operation,
   type Plan,
@@ -91,17 +92,53 @@ export function planText(plan: Plan, isBoxed: boolean): string {
   return `${table(header, [["", "now", ...stateCells(before), ""], ...rows], isBoxed)}\n${[verdict, ...missing].join("\n")}\n`;
 }
 
-export function historyText(operations: readonly Operation[], isBoxed: boolean): string {
+const startText = ({ startedAtMs }: Operation): string => timeOf(startedAtMs)?.replace(/\.\d+/, "") ?? "unknown";
+const changeText = ({ plan }: Operation): string =>
+  (plan?.edits ?? []).map((edit) => editText(edit).slice(2)).join("; ");
+const reasonOf = (operation: Operation): string =>
+  stateOfOperation(operation) === "cancelled" ? "" : operation.reason;
+
+/** Returns an operation as a paragraph, with a line for each fact that it has. */
+function historyParagraph(operation: Operation, width: number): string {
+  const { id, state, requestedBy, plan } = operation;
+  const canLose = `${canLoseText(plan?.after)} (before: ${canLoseText(plan?.before)})`;
+  const facts = Object.entries({
+    change: changeText(operation),
+    reason: reasonOf(operation),
+    by: requestedBy,
+    voters: plan?.after?.voters.join(", ") ?? "",
+    "can lose": plan?.after === undefined ? "" : canLose,
+  });
+  const indent = " ".repeat(12);
+  const lines = facts.flatMap(([label, text]) =>
+    text === ""
+      ? []
+      : fitAdvice(indent + escapeControls(text), width).map((line, at) =>
+          at === 0 ? `  ${label}:`.padEnd(indent.length) + line.trimStart() : line,
+        ),
+  );
+  const title = escapeControls(`${startText(operation)}  ${state}  ${id || "(single change)"}`);
+  return `${[...fitAdvice(title, width), ...lines].join("\n")}\n`;
+}
+
+/** Returns a row for each operation, or paragraphs if such a table would be wider than `width`. */
+export function historyText(operations: readonly Operation[], isBoxed: boolean, width: number): string {
   if (operations.length === 0) return "The cluster has recorded no change of members.\n";
+  const text = historyTable(operations, isBoxed);
+  if (text.split("\n").every((line) => line.length <= width)) return text;
+  return operations.map((operation) => historyParagraph(operation, width)).join("\n");
+}
+
+function historyTable(operations: readonly Operation[], isBoxed: boolean): string {
   const counts = (step: PlanStep | undefined): string => `${step?.canLose?.members ?? 0}/${step?.canLose?.zones ?? 0}`;
-  const rows = operations.map(({ id, state, reason, requestedBy, startedAtMs, plan }) => [
-    timeOf(startedAtMs)?.replace(/\.\d+/, "") ?? "unknown",
-    id || "(single change)",
-    requestedBy || "unknown",
-    (plan?.edits ?? []).map((edit) => editText(edit).slice(2)).join("; "),
-    plan?.after?.voters.join(",") ?? "",
-    `${counts(plan?.before)} -> ${counts(plan?.after)}`,
-    stateOfOperation({ state }) === "cancelled" || reason === "" ? state : `${state}: ${reason}`,
+  const rows = operations.map((one) => [
+    startText(one),
+    one.id || "(single change)",
+    one.requestedBy || "unknown",
+    changeText(one),
+    one.plan?.after?.voters.join(",") ?? "",
+    `${counts(one.plan?.before)} -> ${counts(one.plan?.after)}`,
+    reasonOf(one) === "" ? one.state : `${one.state}: ${one.reason}`,
   ]);
   return table(
     ["STARTED", "OPERATION", "BY", "CHANGE", "VOTERS AFTER", "CAN LOSE (MEMBERS/ZONES)", "STATE"],

@@ -23,7 +23,10 @@ import {
   slownessOf,
   statusHolders,
   stopsWrites,
+  successorText,
+  voteWaitCause,
   waitsForDisks,
+  waitsForVote,
   writeStallAdvice,
 } from "@quorate/api";
 import { escapeControls, hexId, plural } from "@quorate/base";
@@ -48,11 +51,8 @@ function stepsFor(member: MemberHealth, status: ClusterStatusResponse, start: st
   if (advice.length > 0) return advice;
   if (member.state === "stalled") return [hungDiskAdvice];
   if (member.state === "catching-up") return [lagAdvice(member.transfer)];
-  const change = (verb: string, words: string): string[] =>
-    canChange ? [`${words}: \`${start} member ${verb} ${hexId(member.id)}\``] : [];
-  const wait = `The leader gives it the vote when it has caught up and answers at ${member.peerUrls.join()}.`;
-  if (member.role === "pending-voter") return [wait, ...change("remove", "If it does not listen there")];
-  return member.role === "learner" && !member.isSpare ? change("promote", "To give it a vote") : [];
+  const isPromotable = canChange && member.role === "learner" && !member.isSpare;
+  return isPromotable ? [`To give it a vote: \`${start} member promote ${hexId(member.id)}\``] : [];
 }
 
 function contactLines({ state, lastContactMs }: MemberHealth): string[] {
@@ -111,14 +111,17 @@ export function adviceOn(status: ClusterStatusResponse, endpoints: readonly stri
     const error = connectionErrorOf(member);
     const steps = [
       ...contactLines(member),
+      ...[successorText(member) ?? []].flat().map(escapeControls),
       ...(error === undefined ? [] : [`It may be running. ${connectionAdvice(error)} Otherwise:`]),
       ...stepsFor(member, status, commandStart(status, endpoints)).map(escapeControls),
     ];
     const what = member.state === "healthy" ? `a ${member.role}` : error === undefined ? member.state : "unreachable";
     const reason = member.reason === "" ? "" : `: ${escapeControls(member.reason).replace(/\.$/, "")}`;
-    return steps.length === 0
-      ? []
-      : [[`${printableName(member)} is ${what}${reason}.`, ...steps.map((step) => `  ${step}`)]];
+    const cause = escapeControls(voteWaitCause(member));
+    const fact = waitsForVote(member)
+      ? `has caught up, but its vote waits${cause && `: ${cause}`}`
+      : `is ${what}${reason}`;
+    return steps.length === 0 ? [] : [[`${printableName(member)} ${fact}.`, ...steps.map((step) => `  ${step}`)]];
   });
   const ofKeys = status.members.flatMap((member) =>
     member.outdatedKey === ""

@@ -1,10 +1,21 @@
 /** Records the membership changes that belong to no operation. Every member derives the same row from their entries. */
-import { type HistoryAction, type LayoutMember, nameOrId, newOperation, newPlan, stateOf } from "@quorate/api";
-import type { LogIndex } from "@quorate/base";
+import {
+  actionOf,
+  type HistoryAction,
+  type LayoutMember,
+  nameOrId,
+  newOperation,
+  newPlan,
+  type Operation,
+  type PlanStep,
+  stateOf,
+} from "@quorate/api";
+import { hexId, type LogIndex } from "@quorate/base";
 import type { ChangeMarks, MembershipEffect, StateMachine } from "@quorate/state";
 import { isPendingVoter } from "./pending-voters.ts";
 import { zoneOf } from "./profiles.ts";
-import { rowOfOperation } from "./operation-store.ts";
+import { allOperations, rowOfOperation } from "./operation-store.ts";
+import { replacedKey } from "./row-keys.ts";
 
 /** The longest text in a history row. Names and URLs can have 16 KiB, and all rows are written together. */
 const textMax = 200;
@@ -63,4 +74,44 @@ export function recordChange(
     plan: { ...newPlan(), edits: [edit], before: stateOf(before), after: stateOf(after) },
   });
   stateMachine.extension.put(key, value, index);
+}
+
+/**
+ * Returns the history with what has become known since each row was written: the name of a member that was added before
+ * its first start, and that a removal was part of a replacement. The rows stay, because all releases must derive the same.
+ */
+export function explainedHistory({
+  membership,
+  extension,
+}: Pick<StateMachine, "membership" | "extension">): Operation[] {
+  const operations = allOperations(extension);
+  const edits = operations.flatMap(({ plan }) => plan?.edits ?? []);
+  const known = [...edits.map(({ id, member }) => ({ id, name: member })), ...membership.list()];
+  const names = new Map(
+    known.flatMap((one) => (nameOrId(one) === hexId(one.id) ? [] : [[hexId(one.id), nameOrId(one)]])),
+  );
+  const named = (text: string): string => names.get(text) ?? text;
+  const withNames = (step: PlanStep | undefined): PlanStep | undefined =>
+    step && {
+      ...step,
+      voters: step.voters.map(named),
+      outgoing: step.outgoing.map(named),
+      mustBeUp: step.mustBeUp.map(named),
+    };
+  return operations.map((operation) => {
+    const { id, plan, reason } = operation;
+    if (plan === undefined) return operation;
+    const isReplaced =
+      id === "" && plan.edits.some((edit) => actionOf(edit) === "remove" && extension.get(replacedKey(edit.id)));
+    return {
+      ...operation,
+      reason: isReplaced ? "its data was lost, and a machine with its name or address has replaced it" : reason,
+      plan: {
+        ...plan,
+        edits: plan.edits.map((edit) => ({ ...edit, member: named(edit.member) })),
+        before: withNames(plan.before),
+        after: withNames(plan.after),
+      },
+    };
+  });
 }

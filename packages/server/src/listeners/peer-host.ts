@@ -8,6 +8,7 @@ import type { Message, MessageChannel } from "@quorate/raft";
 import { encodeMemberJson } from "@quorate/state";
 import type { ServerMetrics } from "../metrics/server-metrics.ts";
 import { promoteHere, promotionText } from "../services/members/promotion.ts";
+import { noteJoinRequest } from "../status/successors.ts";
 import type { PortAccess } from "../tls/port-access.ts";
 
 /** Gives the peer listener access to the member. The member is created after the transport, so each use looks it up. */
@@ -113,6 +114,7 @@ export class MemberPeerHost implements PeerHost {
   }
 
   identity(body: string, socket: Socket): Promise<string | undefined> {
+    noteJoinRequest(this.#member(), body);
     return this.#member().answerIdentity(body, this.#access.callerAt(socket));
   }
 

@@ -46,3 +46,6 @@ export function startFlagsOf({ peers, clusterKey, isInsecure, peerTls, clientTls
   if (peers === "" || clusterKey !== "") return files({ "--cluster-key": clusterKey });
   return [...(isInsecure ? ["--insecure"] : tlsFlags("peer", peerTls)), ...tlsFlags("client", clientTls)];
 }
+
+/** Only deploy/quorate.service sets this variable. A new machine then needs settings for that unit, and no flags. */
+export const runsUnderUnit = (): boolean => (process.env["QUORATE_STARTED_FILE"] ?? "") !== "";

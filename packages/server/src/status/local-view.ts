@@ -1,6 +1,7 @@
 /** The status of the cluster from the evidence of this member. */
 import { resolve } from "node:path";
 import {
+  actionOf,
   type ClusterStatusResponse,
   countVoters,
   type Fence,
@@ -8,6 +9,7 @@ import {
   halvesOf,
   hasQuorum,
   isAddition,
+  type MemberEdit,
   type MemberHealth,
   type MemberRole,
   type Slowness,
@@ -20,9 +22,11 @@ import { handshakeFence, type Member, type MemberOptions } from "@quorate/member
 import { isPendingVoter, isSpare, isStandby, type RemoteMember, zoneOf } from "@quorate/datadir";
 import type { ProgressStatus } from "@quorate/raft";
 import type { DiskState } from "../disk/stall-detector.ts";
+import { runsUnderUnit } from "./advised-flags.ts";
 import { type HealthFacts, judge } from "./member-state.ts";
 import { PeerRecords } from "./peer-records.ts";
 import type { PeerViewAnswer } from "./peer-views.ts";
+import { successorOf } from "./successors.ts";
 
 export type PeerViewAnswers = ReadonlyMap<MemberId, PeerViewAnswer>;
 
@@ -39,7 +43,10 @@ interface Findings extends Pick<HealthFacts, "silence" | "stall"> {
   readonly isForeign: boolean;
   readonly holds: Pick<MemberHealth, "lastTerm" | "lastIndex" | "revision">;
   readonly commandLine: Partial<
-    Pick<MemberOptions, "accessFlags" | "startFlags" | "dataDir"> & { contacts: string | undefined }
+    Pick<MemberOptions, "accessFlags" | "startFlags" | "dataDir"> & {
+      contacts: string | undefined;
+      isUnderUnit: boolean;
+    }
   >;
 }
 
@@ -108,6 +115,7 @@ export class LocalView {
   readonly records: PeerRecords = new PeerRecords();
   readonly #member: Member;
   readonly #parts: ViewParts;
+  readonly #isUnderUnit: boolean = runsUnderUnit();
   /** The commit index at the last two rounds. A member that lacks the older one is behind. */
   #commits: readonly [older: LogIndex, newer: LogIndex] = [0, 0];
   #leaderSeenMs: number = Number.NEGATIVE_INFINITY;
@@ -132,6 +140,14 @@ export class LocalView {
   get leader(): MemberId {
     const { lead, id } = this.#member;
     return lead === noMember || lead === id || this.#isHeard(lead) ? lead : noMember;
+  }
+
+  /** Tells whether this member leads, and is to give the learner `id` a vote as soon as that is ready. */
+  awaitsVote(id: MemberId): boolean {
+    const { isLeader, operations, stateMachine } = this.#member;
+    if (!isLeader || stateMachine.membership.get(id)?.isLearner !== true) return false;
+    const gains = (edit: MemberEdit): boolean => edit.id === id && ["add", "promote"].includes(actionOf(edit));
+    return isPendingVoter(stateMachine, id) || operations.running?.plan?.edits.some(gains) === true;
   }
 
   /** Call this about once a second. */
@@ -263,7 +279,12 @@ export class LocalView {
       zone: options.zone ?? "",
       isForeign: false,
       holds,
-      commandLine: { ...options, contacts: options.seedPeers, dataDir: resolve(options.dataDir) },
+      commandLine: {
+        ...options,
+        contacts: options.seedPeers,
+        dataDir: resolve(options.dataDir),
+        isUnderUnit: this.#isUnderUnit,
+      },
       outdatedKey: this.#parts.outdatedKey?.() ?? "",
     };
   }
@@ -386,6 +407,9 @@ export class LocalView {
       contacts: found.commandLine.contacts ?? "",
       dataDir: found.commandLine.dataDir ?? "",
       outdatedKey: found.outdatedKey,
+      isUnderUnit: found.commandLine.isUnderUnit ?? false,
+      callError: state === "healthy" && this.awaitsVote(id) ? record.callError : "",
+      successor: state === "unreachable" ? successorOf(member, id) : undefined,
     };
   }
 }

@@ -17,6 +17,7 @@ import {
   runsOldRelease,
 } from "@quorate/api";
 import { deadlinesFor, errorText, type Logger, type LogIndex, type MemberId, noMember, TaskGroup } from "@quorate/base";
+import type { RemoteMember } from "@quorate/datadir";
 import type { Member } from "@quorate/member";
 import { LocalView, viewIn, type ViewParts } from "./local-view.ts";
 import { type PeerViewAnswer, PeerViews, type PostStatus } from "./peer-views.ts";
@@ -60,12 +61,27 @@ export class StatusMonitor {
     const { clock } = this.#member;
     const { logger } = this.#parts;
     const log = new ToleranceLog(logger, clock.nowMs());
+    const calls = this.#tasks.job<MemberId>();
     this.#tasks.repeat(roundMs, async () => {
       this.#view.onRound();
+      for (const one of this.#view.members) if (one.isLearner) calls.run(() => this.#callLearner(one), one.id);
       if (this.#maySkipRound()) return;
       const status = await this.read();
       if (!this.#tasks.isStopped && status.quorumDoubt === "") log.onStatus(status, clock.nowMs());
     });
+  }
+
+  /**
+   * Finds out whether the peer port of a future voter is closed. It catches up over the connections that it has opened
+   * itself, so it looks healthy meanwhile.
+   */
+  async #callLearner({ id, peerUrls }: RemoteMember): Promise<void> {
+    const timeoutMs = deadlinesFor(this.#member.options).lastMs / 2;
+    // An error from before its start would be outdated when it has caught up.
+    const isRunning = this.#latest?.members.some((row) => row.id === id && row.state === "healthy") === true;
+    const urls = isRunning && this.#view.awaitsVote(id) ? peerUrls : [];
+    const errors = await Promise.all(urls.map((url) => this.#parts.checkConnection(url, timeoutMs)));
+    this.#view.records.of(id).callError = errors.includes("") ? "" : (errors[0] ?? "");
   }
 
   /**

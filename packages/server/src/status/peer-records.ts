@@ -20,6 +20,8 @@ export class PeerRecord {
   currentMs: number | undefined = undefined;
   /** Why the peer's cluster key is outdated, according to its last report. Empty if the key is current. */
   outdatedKey = "";
+  /** Why the last call at its peer port has failed, while it waits for its vote. */
+  callError = "";
   reconnections = 0;
   readonly reconnectedMs: number[] = [];
   #activeSinceMs = 0;

@@ -16,6 +16,8 @@ import { memberKey, pendingKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
 import {
   allOperations,
+  explainedHistory,
+  replacedKey,
   findOperation,
   recordChange,
   recordedMembers,
@@ -435,6 +437,23 @@ describe("the history", () => {
     recordChange(leader.stateMachine, index, { effect: effect as never, marks, before });
     return allOperations(leader.stateMachine.extension).at(-1);
   };
+
+  test("the history names a member that was added before its first start, and says why one was replaced", () => {
+    const leader = new ScriptedLeader("- - -");
+    const { stateMachine } = leader;
+    const [first] = stateMachine.membership.list();
+    const nameless = recordedMembers(stateMachine).map((one) => ({ ...one, name: "" }));
+    record(leader, 20, { kind: "removed", id: first.id }, {}, nameless);
+    record(leader, 21, { kind: "removed", id: 0x109n });
+    stateMachine.extension.put(replacedKey(0x109n), "voter", 19);
+    expect(explainedHistory(stateMachine)).toMatchObject([
+      {
+        reason: "",
+        plan: { edits: [{ member: first.name }], before: { voters: expect.arrayContaining([first.name]) } },
+      },
+      { reason: expect.stringContaining("its data was lost"), plan: { edits: [{ member: "109" }] } },
+    ]);
+  });
 
   test("the 33rd operation replaces the oldest one, and runs like the others", async () => {
     const leader = new ScriptedLeader("- -?");

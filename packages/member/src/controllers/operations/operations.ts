@@ -20,7 +20,7 @@ import {
   type Plan,
 } from "@quorate/api";
 import { AbortError, fromHex, noMember, type Signal, sleepOn, toHex } from "@quorate/base";
-import { allOperations, findOperation, runningOperation, storedOperations } from "@quorate/datadir";
+import { allOperations, explainedHistory, findOperation, runningOperation, storedOperations } from "@quorate/datadir";
 import type { ForwardedAnswer, OperationCall } from "../../peer-rpc/methods.ts";
 import type { MemberContext } from "../../context.ts";
 import type { Leadership } from "../../elections/leadership.ts";
@@ -108,7 +108,7 @@ export class MemberOperations {
   /** Returns the last operations and other changes, oldest first. Without a leader, it returns what is applied here. */
   async history(): Promise<Operation[]> {
     if (this.#context.lead !== noMember) await this.#requests.whenLinearizable();
-    return allOperations(this.#context.storage.stateMachine.extension);
+    return explainedHistory(this.#context.storage.stateMachine);
   }
 
   /** Answers a call that another member has forwarded. */
