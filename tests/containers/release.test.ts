@@ -19,7 +19,6 @@ import {
   member,
   restart,
   serves,
-  until,
   waits,
   write,
 } from "./systemd.ts";
@@ -91,11 +90,6 @@ const keepUnit = [
   restartEtcd,
 ];
 const moveUnit = blocksOf("migrate.md", "Move to Quorate's unit");
-/** The guide says to repeat the status until all voters are healthy. */
-const patiently = (block: string): string =>
-  block.replace(/^quoratectl member status$/m, (status) =>
-    until(`${status} | grep "has a quorum. Healthy voters: 1 of 1"`),
-  );
 
 describe.skipIf(!canRun)("a release", { timeout }, () => {
   afterAll(() => scope.close(), timeout);
@@ -194,11 +188,11 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
       "systemctl restart etcd",
     );
     const members = await run(endpoints, "etcdctl put a before > /dev/null; etcdctl member list");
-    await run(endpoints, install, ...steps.map(patiently), "etcdctl put b after", "dpkg -i etcd.deb");
+    await run(endpoints, install, ...steps, "etcdctl put b after", "dpkg -i etcd.deb");
     // The unit of a client may ask for etcd.
     await run("echo Wants=etcd.service >> /etc/systemd/system/multi-user.target; touch /run/first-boot");
     await reboot();
-    await run("test ! -e /run/first-boot", endpoints, patiently("quoratectl member status"));
+    await run("test ! -e /run/first-boot", endpoints, "quoratectl member status --wait 2m");
     expect(await run(endpoints, "etcdctl get a c; etcdctl member list")).toBe(`a\nbefore\nb\nafter\n${members}`);
     expect(await run("ls /etc/systemd/system/multi-user.target.wants")).toBe(`${unit}.service\n`);
     expect(await run(commandLine.replace("quorate", unit))).toContain("/lib/quorate/builds/");

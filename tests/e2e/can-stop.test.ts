@@ -1,6 +1,7 @@
 /** `quoratectl member status --can-stop` and `--wait`, with real processes of Quorate and of etcd. */
 import { Client } from "@quorate/client";
 import { afterEach, describe, expect, test } from "vitest";
+import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
 import {
   ctl,
   ctlOk,
@@ -92,6 +93,36 @@ describe("the gate for restarts", { timeout: 180_000 }, () => {
     expect(await gate(m1, "--can-stop m2")).toMatch(/^1 /);
     m3.process.signal("SIGCONT");
     await endWrites();
+  });
+
+  test.skipIf(!hasRelease(previousRelease))("the gate leads through an upgrade from the previous release", async () => {
+    const cluster = await ServerCluster.start(scope, { program: await buildRelease(scope, previousRelease) });
+    const endWrites = keepWriting(cluster.endpoints);
+    for (const [at, member] of cluster.members.entries()) {
+      const next = cluster.members[(at + 1) % 3] as ServerMember;
+      expect(await gate(member, `--can-stop ${member.name} --wait 1m`)).toMatch(/^0 /);
+      await member.stop();
+      expect(await gate(next, `--can-stop ${next.name}`)).toMatch(/^1 /);
+      member.program = "quorate";
+      member.start();
+    }
+    expect(await gate(cluster.members[2] as ServerMember, "--wait 1m")).toMatch(/^0 /);
+    expect(await endWrites()).toBeGreaterThan(100);
+  });
+
+  test("while an operation runs, a member can stop only if each coming step has a quorum without it", async () => {
+    const cluster = await ServerCluster.start(scope, { program: "quorate" });
+    const [m1] = cluster.members as [ServerMember];
+    const { peerUrl } = await cluster.join();
+    const change = (line: string) => ctlOk(["member", ...line.split(" ")], { program, endpoints: [m1.clientUrl] });
+    const apply = `apply --add m4=${peerUrl} --remove m3 --yes --no-wait`;
+    expect(await gate(m1, "--wait 1m")).toMatch(/^0 /);
+    await change(apply);
+    expect(await gate(m1, "--can-stop m2 --wait 20s")).toMatch(/^0 /);
+    expect(await gate(m1, "--wait 1s")).toMatch(/^1 [^]*Operation \S+ is running/);
+    await change("cancel");
+    await change(`${apply} --remove m2 --allow-lower-tolerance`);
+    expect(await gate(m1, "--can-stop m1")).toMatch(/^1 [^]*After a coming step, only 1 of 2 new voters/);
   });
 
   for (const server of ["quorate", "etcd-3.4", "etcd-3.7"]) {

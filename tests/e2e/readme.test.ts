@@ -38,8 +38,9 @@ test("the commands and the program of the README work with the cluster of npm st
   expect(await run(lineOf("quoratectl get"))).toBe("greeting\nhello\n");
   expect(await run(lineOf("quoratectl member plan"))).toContain("leave it; remove m3");
   start(lineOf("quorate join"));
-  const status = () => run("quoratectl member status");
-  await expect.poll(status, { timeout: 60_000, interval: 500 }).toContain("Healthy voters: 4 of 4");
+  const status = async () => JSON.parse(await run("quoratectl member status --wait 1m -w json")).gate.counted;
+  // The gate passes with three voters until the new member has been added.
+  await expect.poll(status, { timeout: 60_000, interval: 500 }).toHaveLength(4);
   await start(lineOf("quorate console")).waitForOutput(/http:\/\/127\.0\.0\.1:\d+\//);
   expect(await run(lineOf("quoratectl doctor"))).toMatch(/\b4 (members|voters)/);
   const input = /^```js\n(.*?)^```/ms.exec(page)[1];

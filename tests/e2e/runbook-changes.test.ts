@@ -100,8 +100,8 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
       await rpc.run(replace.replace("m3", `m${old}`).replaceAll(/(?<=m|0\.0\.)4/g, next));
       await rpc.add(`m${next}`);
       members = [...members.slice(1), `m${next}`];
+      expect(await rpc.run("quoratectl member status --wait 1m")).toContain(`caught up: ${members.join(", ")}.`);
       await rpc.healthy(members);
-      expect(await rpc.run("quoratectl member status")).toContain("Healthy voters: 3 of 3");
       const hosts = members.map((name) => `10.0.0.${name.slice(1)}`);
       await rpc.run(`export ETCDCTL_ENDPOINTS=${hosts.map((host) => `${host}:2379`).join()}\n`);
     }

@@ -12,7 +12,6 @@ import { blocksOf, documentedSettings, forMember, names, read } from "./support/
 
 const page = "kubernetes-control-plane.md";
 const configMaps = "/api/v1/namespaces/default/configmaps";
-const allHealthy = /has a quorum\. Healthy voters: 3 of 3\..*\nIt can lose 1 member/;
 const blockIn = (language: string): string =>
   new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, "ms").exec(read(page))?.[1] ?? "";
 const documentedFlags = blockIn("text").trim().split("\n").sort();
@@ -136,7 +135,7 @@ describe.skipIf(!canRunKubernetes)("the guide for the control plane of Kubernete
     const [bootstrap, addOperator] = blocksOf("systemd.md", "Bootstrap the cluster");
     await run("m1", bootstrap);
     exported = (bootstrap.match(/^export .*\n/gm) ?? []).join("");
-    await eventually("m1", "quoratectl member status", allHealthy);
+    await run("m1", "quoratectl member status --can-stop m1 --wait 1m");
     await run("m1", `${addOperator}${addUser}quoratectl user add root --no-password; quoratectl auth enable`);
 
     await kubeadmInit(parse(blockIn("yaml")));
@@ -158,7 +157,7 @@ describe.skipIf(!canRunKubernetes)("the guide for the control plane of Kubernete
     await create("recovered");
     await expectConfigMaps("first", "recovered");
     for (const name of ["m2", "m3"]) await run(name, "rm -r /var/lib/quorate/data\nsystemctl start quorate");
-    await eventually("m1", "quoratectl member status", allHealthy);
+    await run("m1", "quoratectl member status --can-stop m1 --wait 1m");
 
     const [save, restore] = blocksOf("backup.md", "Save a snapshot");
     await run("m1", save);
@@ -236,10 +235,11 @@ describe.skipIf(!canRunKubernetes)("the guide for the control plane of Kubernete
     await watch.waitForOutput(/"name":"old"/);
 
     for (const name of names) {
+      await run(name, `quoratectl member status --can-stop ${name} --wait 1m`);
       await running[name].stop();
       await create(`without-${name}`);
       serve(name, "quorate");
-      await eventually(name, "quoratectl member status", allHealthy);
+      await run(name, "quoratectl member status --wait 1m");
     }
     await create("new");
     await expectConfigMaps("old", ...names.map((name) => `without-${name}`), "new");

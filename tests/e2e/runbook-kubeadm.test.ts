@@ -100,7 +100,7 @@ describe.skipIf(!canRunKubernetes)("the guide for kubeadm's default layout", { t
     await run(nodes[0], prepare);
     for (const node of nodes) await run(node, writePatch);
     await swapUnderLoad(toQuorate, "quorate");
-    expect(await run(nodes[0], "quoratectl member status")).toMatch(/Healthy voters: 3 of 3.*\nIt can lose 1 member/);
+    await run(nodes[0], `quoratectl member status --can-stop ${nodes[0].name} --wait 1m`);
   });
 
   test("usage and top show the objects of Kubernetes with kubeadm's certificates", async () => {

@@ -24,11 +24,7 @@ describe.runIf(canPlayMachines)("the runbooks for repairs", { timeout: 240_000 }
     const rpc = await Machines.found(scopeOfTest());
     const [restart, disarm] = blocksOf("space-and-memory.md", "Raise the quota");
     const restartEach = async (block) => {
-      for (const name of names) {
-        await rpc.run(block, name);
-        await rpc.process(name).waitForOutput(/ready to serve client requests/);
-        await rpc.runWhenConnected("quoratectl member status | grep 'Healthy voters: 3 of 3'");
-      }
+      for (const name of names) await rpc.run(block, name);
     };
     await restartEach(restart.replace(/=\d+/, `=${2 * 2 ** 20}`));
     const fill = "for i in $(seq 20); do head -c 400000 /dev/zero | quoratectl put large$i; done";
