@@ -87,7 +87,7 @@ async function askDirectly(
       if (asked.every((row) => found.get(row.id)?.kind === "serves")) resolve(undefined);
     });
     // A question that fails proves nothing, so the status decides about its member.
-    void Promise.allSettled(questions).then(resolve);
+    Promise.allSettled(questions).then(resolve, resolve);
   });
   return new Map(found);
 }

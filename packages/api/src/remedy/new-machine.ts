@@ -6,7 +6,7 @@ import { shellCommand } from "../advice.ts";
 import type { MemberHealth } from "../gen/quorate.gen.ts";
 import { usesQuorateStart } from "./machine.ts";
 
-export const settingsFile = "/etc/quorate/member.env";
+export const unitSettingsFile = "/etc/quorate/member.env";
 export const enableUnit = "systemctl enable --now quorate";
 
 /** The advised flags that etcd lacks. Their variables begin with `QUORATE_`. */
@@ -53,7 +53,7 @@ export function unitSteps(words: readonly string[]): { clause: string; note?: st
     {
       clause: "install Quorate on a new machine, and write its settings as root",
       note: "Add the other settings of the members.",
-      run: `${shellCommand("printf", "%s\\n", ...lines)} >> ${settingsFile}`,
+      run: `${shellCommand("printf", "%s\\n", ...lines)} >> ${unitSettingsFile}`,
     },
     ...(key === "" ? [] : [ofKey]),
     ...(files.length === 0 ? [] : [ofFiles]),

@@ -5,7 +5,7 @@
 import { hexId } from "@quorate/base";
 import { shellCommand, shellWord } from "../advice.ts";
 import type { AdvisedMachine } from "./machine.ts";
-import { enableUnit, settingsFile } from "./new-machine.ts";
+import { enableUnit, unitSettingsFile } from "./new-machine.ts";
 
 export interface Wording {
   /** An imperative in lower case, without a full stop. */
@@ -145,7 +145,7 @@ const table: Readonly<Record<ActionName, (m: AdvisedMachine) => OperatorAction |
   "add-to-unit": (m) => [
     { clause: "add a new machine", run: change(m, "add", "NAME", "--peer-urls=URL") },
     {
-      clause: `copy a member's ${settingsFile} there, put in its own URLs and the settings that this has printed, and start its unit`,
+      clause: `copy a member's ${unitSettingsFile} there, put in its own URLs and the settings that this has printed, and start its unit`,
       note: "The user quorate must own its keys.",
       run: enableUnit,
     },

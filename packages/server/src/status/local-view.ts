@@ -26,7 +26,7 @@ import { runsUnderUnit } from "./advised-flags.ts";
 import { type HealthFacts, judge } from "./member-state.ts";
 import { PeerRecords } from "./peer-records.ts";
 import type { PeerViewAnswer } from "./peer-views.ts";
-import { successorOf } from "./successors.ts";
+import { waitingSuccessor } from "./successors.ts";
 
 export type PeerViewAnswers = ReadonlyMap<MemberId, PeerViewAnswer>;
 
@@ -409,7 +409,7 @@ export class LocalView {
       outdatedKey: found.outdatedKey,
       isUnderUnit: found.commandLine.isUnderUnit ?? false,
       callError: state === "healthy" && this.awaitsVote(id) ? record.callError : "",
-      successor: state === "unreachable" ? successorOf(member, id) : undefined,
+      successor: state === "unreachable" ? waitingSuccessor(member, id) : undefined,
     };
   }
 }

@@ -33,7 +33,7 @@ export function noteJoinRequest(member: Member, body: string): void {
 }
 
 /** Returns the machine that waits to replace the member `id`. */
-export function successorOf(member: Member, id: MemberId): Successor | undefined {
+export function waitingSuccessor(member: Member, id: MemberId): Successor | undefined {
   const request = requests.get(member)?.get(id);
   if (request === undefined || member.clock.nowMs() - request.atMs >= keptMs) return undefined;
   const { replaceAfterMs } = settingsOf(member.stateMachine.extension);
