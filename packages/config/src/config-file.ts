@@ -94,6 +94,7 @@ function textOf(flag: FlagDefinition, value: YamlValue): string {
     return String(/^(true|yes|on)$/i.test(value));
   }
   if (flag.kind === "int" || flag.kind === "uint" || flag.kind === "uint32") {
+    if (flag.isSize === true && typeof value === "string" && /^\d.*[a-z]$/i.test(value)) return value;
     if (!isNumber) throw new ValueError("must be a number");
     // An octal number keeps its form, so that it gets its warning.
     return flag.kind !== "uint32" && /^0[0-7]+$/.test(wordOf(value)) ? wordOf(value) : String(parsed);
@@ -129,7 +130,7 @@ class FileLoader {
   }
 
   #warn(message: string, key: string): void {
-    this.notices.push({ level: "warn", message, fields: { path: this.#path, key } });
+    this.notices.push({ level: "warn", message, fields: { path: this.#path, key }, isMisspelt: true });
   }
 
   /**

@@ -50,10 +50,14 @@ export interface FlagDefinition {
   readonly deprecation?: string;
   /** Every character of the value counts, also quotation marks and white space around it. */
   readonly isExact?: boolean;
+  /** The number counts bytes, and may have a unit, as in `8GiB`. */
+  readonly isSize?: boolean;
 }
 
 /** Optional properties of a flag. */
-export type FlagExtra = Partial<Pick<FlagDefinition, "choices" | "replacement" | "gate" | "deprecation" | "isExact">>;
+export type FlagExtra = Partial<
+  Pick<FlagDefinition, "choices" | "replacement" | "gate" | "deprecation" | "isExact" | "isSize">
+>;
 
 /** One row of a table of flags. */
 export type FlagRow = readonly [name: string, kind: FlagKind, fallback: string, help: string, extra?: FlagExtra];

@@ -3,7 +3,7 @@ export { isSelfSigned, listensWithTls, unenforcedNotices } from "./enforceable.t
 export { parseDurationMs, ValueError } from "./go-values.ts";
 export { helpText, usageText } from "./help.ts";
 export { type CompleteFlags, type GivenFlags, withoutStart } from "./load.ts";
-export type { FlagProblem, ServerCommand } from "./outcome.ts";
+export type { FlagProblem, Notice, ServerCommand } from "./outcome.ts";
 export { goErrorText, readCommand } from "./read-command.ts";
 export { ownFlags } from "./table-own.ts";
 export { featureGates, stageGates } from "./table-service.ts";

@@ -1,6 +1,7 @@
 /** Turns the command line into a configuration, or into the reasons for a refusal. */
 import { errorText, invariant } from "@quorate/base";
 import { buildConfig } from "./build.ts";
+import { commentsInPaths } from "./commented-path.ts";
 import { placeInFile, parseConfigFile, type YamlParser } from "./config-file.ts";
 import { droppedProblem, restrictionsInFlags, restrictionsInVariables } from "./dropped-restrictions.ts";
 import { type FindMember, keepEtcdLocation } from "./etcd-location.ts";
@@ -172,7 +173,7 @@ function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]):
   }
   complete(used, env.completeFlags ?? withoutStart, notices);
   notices.push(...used.notices, ...keepEtcdLocation(used, env.findMember));
-  const conflicts = verifyOlderNames(used);
+  const conflicts = [...verifyOlderNames(used), ...commentsInPaths(used, env.findMember)];
   notices.push(...applyOlderNames(used));
   const problems = [...conflicts, ...verify(used, path === "" ? "flags" : "file")];
   if (problems.length > 0) {

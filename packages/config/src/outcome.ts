@@ -7,6 +7,8 @@ export interface Notice {
   readonly level: LogLevel;
   readonly message: string;
   readonly fields: LogFields;
+  /** The line names a setting that does not exist. A start goes on, but `quorate check` fails. */
+  readonly isMisspelt?: true;
 }
 
 /**

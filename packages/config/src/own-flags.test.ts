@@ -100,6 +100,11 @@ describe("flags for safe membership", () => {
     }
   });
 
+  test("a flag that etcd lacks wins over its variable, also next to a file", () => {
+    expect(config(["--zone=a"], { QUORATE_ZONE: "b" }).zone).toBe("a");
+    expect(config(["--zone=a", "--config-file=f"], { QUORATE_ZONE: "b" }, { f: "" }).zone).toBe("a");
+  });
+
   test("the variables that Kubernetes sets for a service named quorate get no warning", () => {
     const command = load([], { QUORATE_SERVICE_HOST: "a", QUORATE_PORT: "b", QUORATE_PEERS_PORT_2380_TCP_ADDR: "c" });
     expect(command).toEqual(load([]));

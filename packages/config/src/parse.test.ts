@@ -157,6 +157,7 @@ describe("variables", () => {
       level: "warn",
       message: "unrecognized environment variable",
       fields: { "environment-variable": "ETCD_FOO" },
+      isMisspelt: true,
     });
   });
 

@@ -4,7 +4,7 @@ import { toArguments } from "./command-line.ts";
 import type { FlagDefinition } from "./definition.ts";
 import { ValueError } from "./go-values.ts";
 import { FlagFailure, type Notice } from "./outcome.ts";
-import { variableAdvice } from "./own-variables.ts";
+import { isOfOtherProgram, variableAdvice } from "./own-variables.ts";
 import { serverFlags, variableOf } from "./table.ts";
 import { ownFlags } from "./table-own.ts";
 import { meantText } from "./typed-value.ts";
@@ -59,6 +59,7 @@ const knownVariables: ReadonlySet<string> = new Set([
   "ETCD_CONFIG_FILE",
   "ETCD_UNSUPPORTED_ARCH",
   "ETCD_VERIFY",
+  "QUORATE_PLAIN_JOURNAL",
   "QUORATE_STARTED_FILE",
   "ETCD_VERSION",
 ]);
@@ -76,7 +77,7 @@ const shadowed =
 /**
  * Reads the values of `ETCD_*` and `QUORATE_*` variables.
  *
- * @throws FlagFailure for a malformed value, or if a flag and its variable are both set.
+ * @throws FlagFailure for a malformed value, or if one of etcd's flags and its variable are both set.
  */
 export function parseVariables(env: Environment, values: FlagValues): Notice[] {
   // A member inside another program gets no variables, and should not search for hundreds of names.
@@ -111,6 +112,8 @@ function takeVariables(env: Environment, values: FlagValues, flags: readonly Fla
     if (typedName === variable) values.etcdReadings.set(flag.name, [text]);
     if (meantText(flag, text) === "") continue;
     if (onCommandLine.has(flag.name)) {
+      // Operators export `QUORATE_PEERS` for their tools, and then paste a command with `--peers`.
+      if (ownFlags.includes(flag)) continue;
       const message = `${shadowed}: ${variable} and --${flag.name} are both set`;
       throw new FlagFailure({ stage: "verify", flag: `--${flag.name}`, message });
     }
@@ -135,7 +138,8 @@ function unknownVariables(env: Environment, readsEtcd: boolean): Notice[] {
     if (!isOfEtcd && advice === undefined) continue;
     // Other programs use the prefix too, and their values can be secrets, such as that of ETCD_ROOT_PASSWORD.
     const fields = { "environment-variable": name, ...(advice === undefined ? {} : { advice }) };
-    notices.push({ level: "warn", message: "unrecognized environment variable", fields });
+    const notice: Notice = { level: "warn", message: "unrecognized environment variable", fields };
+    notices.push(isOfOtherProgram(name) ? notice : { ...notice, isMisspelt: true });
   }
   return notices;
 }

@@ -39,7 +39,8 @@ export const memberFlags: readonly FlagDefinition[] = [
       "quota-backend-bytes",
       "int",
       "0",
-      "Maximum size of the database in bytes. 0 means 2 GiB, a negative number means no limit.",
+      "Maximum size of the database, in bytes or with a unit, such as 8GiB. 0 means 2 GiB, a negative number means no limit.",
+      { isSize: true },
     ],
     ["backend-bbolt-freelist-type", "string", "map", "Type of the database's free list."],
     [
@@ -55,7 +56,13 @@ export const memberFlags: readonly FlagDefinition[] = [
       "Maximum number of operations between two commits of the database. 0 means 10000.",
     ],
     ["max-txn-ops", "uint", "128", "Maximum number of operations in a transaction."],
-    ["max-request-bytes", "uint", "1572864", "Maximum size of a client's request in bytes."],
+    [
+      "max-request-bytes",
+      "uint",
+      "1572864",
+      "Maximum size of a client's request, in bytes or with a unit.",
+      { isSize: true },
+    ],
     ["max-concurrent-streams", "uint32", unlimitedStreams, "Maximum number of streams on one client connection."],
     [
       "grpc-keepalive-min-time",

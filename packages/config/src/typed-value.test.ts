@@ -68,7 +68,7 @@ describe("flags and variables", () => {
   });
 
   test.each([
-    [{ ETCD_DATA_DIR: "/d # the data" }, 'ETCD_DATA_DIR has a comment with "#"'],
+    [{ QUORATE_ZONE: "a # the rack" }, 'QUORATE_ZONE has a comment with "#"'],
     [{ ETCD_DATA_DIR: "~/d" }, 'ETCD_DATA_DIR has a "~"'],
     [{ ETCD_NAME: "$(POD_NAME)" }, "ETCD_NAME has a variable that was not replaced"],
     [{ ETCD_NAME: '"n' }, "ETCD_NAME has a single quotation mark"],
@@ -78,6 +78,42 @@ describe("flags and variables", () => {
   ])("the variables %j get a warning", (variables, message) => {
     expect(warnings([], variables)).toContain(message);
   });
+
+  test.each(["DATA", "WAL"])("a comment after a new directory in ETCD_%s_DIR is refused", (kind) => {
+    const [message, , flag] = flagRefusal([], { [`ETCD_${kind}_DIR`]: "/d # SSD" }, { "/d/member/wal": "m1" });
+    expect([flag, message]).toEqual([`--${kind.toLowerCase()}-dir`, expect.stringContaining("a line of its own")]);
+  });
+
+  test("a comment after a quoted directory, which systemd passes on without its space, is refused", () => {
+    expect(flagRefusal([], { ETCD_DATA_DIR: "/d# SSD" })[0]).toContain("ends with a comment");
+  });
+
+  test("a member that has run in a directory with a comment keeps it, and a name such as a#1 is no comment", () => {
+    const command = load([], { ETCD_DATA_DIR: "/d # SSD" }, { "/d # SSD/member/wal": "m1" });
+    expect(command.config.dataDir).toBe("/d # SSD");
+    expect(JSON.stringify(command.notices)).toContain("ETCD_DATA_DIR has a comment");
+    expect(config(["--data-dir=/a#1"]).dataDir).toBe("/a#1");
+  });
+
+  test.each([
+    ["8GiB", 8 * 2 ** 30],
+    ["8Gi", 8 * 2 ** 30],
+    ["8 GB", 8e9],
+    ["1.5gib", 1.5 * 2 ** 30],
+    ["0x1b", 27],
+  ])("the size %s works in a flag, a variable and a file", (text, bytes) => {
+    const expected = { quotaBackendBytes: bytes, maxRequestBytes: bytes };
+    expect(config([`--quota-backend-bytes=${text}`], { ETCD_MAX_REQUEST_BYTES: text })).toMatchObject(expected);
+    const f = `quota-backend-bytes: ${text}\nmax-request-bytes: ${text}`;
+    expect(config(fromFile, {}, { f })).toMatchObject(expected);
+  });
+
+  test.each([
+    "--quota-backend-bytes=8gigs",
+    "--quota-backend-bytes=1.5",
+    "--quota-backend-bytes=-1GiB",
+    "--max-wals=1k",
+  ])("%s is no number", (arg) => expect(flagRefusal([arg])[0]).toContain("parse error"));
 });
 
 describe("the configuration file", () => {

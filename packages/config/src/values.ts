@@ -1,5 +1,6 @@
 /** The values of all flags: the given ones and the defaults. */
 import { invariant, quoteSetting, settingItems } from "@quorate/base";
+import { parseByteSize } from "@quorate/platform";
 import type { FlagDefinition } from "./definition.ts";
 import { integerValue, parseBool, parseDurationMs, ValueError } from "./go-values.ts";
 import type { Notice } from "./outcome.ts";
@@ -82,6 +83,12 @@ function bool(text: string): boolean {
   return value;
 }
 
+/** Replaces a size with a unit by its bytes. A text without a unit keeps the meaning that it has for etcd. */
+function withoutUnit(flag: FlagDefinition, text: string): string {
+  const bytes = flag.isSize === true && /[a-z]$/i.test(text) ? parseByteSize(text) : undefined;
+  return bytes === undefined ? text : String(bytes);
+}
+
 /** Converts the text of `flag`. Throws `ValueError` with the text that etcd prints after the flag's name. */
 function convert(flag: FlagDefinition, text: string): FlagValue {
   switch (flag.kind) {
@@ -90,9 +97,9 @@ function convert(flag: FlagDefinition, text: string): FlagValue {
     case "bool":
       return bool(text);
     case "int":
-      return integerValue(text, int64);
+      return integerValue(withoutUnit(flag, text), int64);
     case "uint":
-      return integerValue(text, uint64);
+      return integerValue(withoutUnit(flag, text), uint64);
     case "uint32":
       return uint32(text);
     case "duration":

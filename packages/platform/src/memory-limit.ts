@@ -36,7 +36,17 @@ export function warnOfResizes(logger: Logger, usedBytes: number, read: () => Cgr
 }
 
 /**
- * Parses the value of `--memory-limit`. As in Kubernetes, `M` and `MB` are powers of ten, and `Mi` and `MiB` of two.
+ * Returns the bytes of a size such as `1.5GiB`, or undefined. As in Kubernetes, `M` and `MB` are powers of ten, and `Mi`
+ * and `MiB` of two.
+ */
+export function parseByteSize(text: string): number | undefined {
+  const [, number, unit = "", binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i)?)?b?$/i.exec(text) ?? [];
+  if (number === undefined) return undefined;
+  return Math.floor(Number(number) * (binary === undefined ? 1000 : 1024) ** " kmgt".indexOf(unit.toLowerCase()));
+}
+
+/**
+ * Parses the value of `--memory-limit`.
  *
  * @param text empty for the default.
  * @returns the bytes, or a message that names what is wrong.
@@ -44,12 +54,9 @@ export function warnOfResizes(logger: Logger, usedBytes: number, read: () => Cgr
 export function parseMemoryLimit(text: string): number | string {
   if (text === "") return defaultMemoryBytes();
   const given = `--memory-limit ${JSON.stringify(text)}`;
-  const [, number, unit = "", binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i)?)?b?$/i.exec(text) ?? [];
-  if (number === undefined) return `${given} is not a size; write a number and a unit, such as 384MiB or 1.5GiB`;
-  const bytes = Math.floor(
-    Number(number) * (binary === undefined ? 1000 : 1024) ** " kmgt".indexOf(unit.toLowerCase()),
-  );
+  const bytes = parseByteSize(text);
+  if (bytes === undefined) return `${given} is not a size; write a number and a unit, such as 384MiB or 1.5GiB`;
   if (bytes >= memoryBytesMin) return bytes;
-  const advice = unit === "" ? "; a number without a unit counts bytes" : "";
+  const advice = /[kmgt]/i.test(text) ? "" : "; a number without a unit counts bytes";
   return `${given} is too small${advice}; give at least ${memoryBytesMin / 2 ** 20}MiB`;
 }
