@@ -6,6 +6,12 @@
  */
 import type { Clock } from "./ports.ts";
 
+/**
+ * A sign that the TLS settings of two machines differ. `distrust`: one side has refused the certificate of the other.
+ * `no-tls`: the port does not use TLS. `reset`: the port has closed a connection without TLS, which has other causes too.
+ */
+export type TlsFault = "distrust" | "no-tls" | "reset";
+
 /** The machine has not answered. This is no evidence for anything. */
 export interface NoResponse {
   readonly kind: "unknown";
@@ -15,6 +21,7 @@ export interface NoResponse {
   readonly isOpen: boolean;
   /** The deadline has passed, so a longer one may help. */
   readonly isLate: boolean;
+  readonly tlsFault?: TlsFault | undefined;
 }
 
 /** `closed`: the machine has refused the connection. */

@@ -10,6 +10,7 @@ export {
   timedOut,
   type RpcFailure,
   type NoResponse,
+  type TlsFault,
   type RpcTimeout,
   rpcFailureText,
 } from "./adaptive-timeouts.ts";

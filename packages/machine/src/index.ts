@@ -1,4 +1,5 @@
-export { checkDescription } from "./bootstrap.ts";
+export { checkAttributes, checkDescription } from "./bootstrap.ts";
+export { lockedOutText, probeCluster, type ProbeTarget } from "./cluster-probe.ts";
 export { checkNoDuplicateMember } from "./duplicate-member-check.ts";
 export { hasMemberFiles, type HostPort, type HostProbe, HostWatcher } from "./host-watcher.ts";
 export { findCluster, type InitBackup, initCluster, type InitResult } from "./init.ts";

@@ -33,6 +33,7 @@ import {
 } from "@quorate/member";
 import { withoutNeighbours } from "./belonging.ts";
 import { findOutdatedKey, type OutdatedKey } from "./cluster-key-check.ts";
+import { showsQuorum } from "./cluster-probe.ts";
 
 /** The facts of a machine whose directory runs no member. */
 export interface PeersFacts {
@@ -66,7 +67,7 @@ export interface PeersFacts {
 export type WaitReason =
   | OutdatedKey
   | { readonly kind: "own-member"; readonly members: RemoteCluster["members"] }
-  | { readonly kind: "init" | "quorum" | "operator" | "answer" | "salvage" | "salvage-damaged" }
+  | { readonly kind: "init" | "election" | "quorum" | "operator" | "answer" | "salvage" | "salvage-damaged" }
   /** Its member was removed, and `--peers` leads to no cluster. `urls` are those of its members that answer elsewhere. */
   | { readonly kind: "current-peers"; readonly urls: readonly string[] }
   | { readonly kind: "peer-url"; readonly url: string }
@@ -83,10 +84,15 @@ export type PeersAction =
   | { readonly kind: "reopen" }
   | { readonly kind: "stop"; readonly why: string };
 
-/** How many rounds a machine waits for a silent branch that it must join. The deadlines reach their maximum by then. */
+/** How many rounds a machine gives slow peers. The deadlines reach their maximum by then. */
 const slowRoundsMax = 5;
 
 const awaiting = (need: WaitReason): PeersAction => ({ kind: "wait-for-peers", need });
+
+/** A wiped leader starts while the others still elect a new one. The advice for a lost quorum would do harm then. */
+const withoutLeader = (rounds: number, reports: readonly ReportFromUrl[]): WaitReason => ({
+  kind: rounds < slowRoundsMax || showsQuorum(reports) ? "election" : "quorum",
+});
 
 function isDecided(reservation: Reservation, reports: readonly ReportFromUrl[]): boolean {
   const reservations = [reservation, ...ofKind(reports, "waiting").map((one) => one.reservation)];
@@ -146,7 +152,7 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
     return awaiting({ kind: "current-peers", urls: current.map(({ url }) => url).sort() });
   }
   if (clusters.length === 0 || (isInitActive && !isBootstrapped))
-    return awaiting({ kind: condition === "empty" ? "init" : "quorum" });
+    return awaiting(condition === "empty" ? { kind: "init" } : withoutLeader(facts.rounds, reports));
   const members = ofKind(reports, "member");
   if (members.length === 0) return joinEtcd(facts, reports);
   const led = members.filter(isLed);
@@ -155,7 +161,7 @@ export function decideWithPeers(facts: PeersFacts): PeersAction {
   if (leaders.length > 1)
     return awaiting({ kind: "one-cluster", clusters: leaders.flatMap((leader) => clustersIn([leader])) });
   const decider = leaders[0] ?? led[0];
-  if (decider === undefined) return awaiting({ kind: "quorum" });
+  if (decider === undefined) return awaiting(withoutLeader(facts.rounds, reports));
   if (decider.finding?.state === "removed") return awaiting({ kind: "operator" });
   const { removed } = facts;
   const { handshake } = decider;

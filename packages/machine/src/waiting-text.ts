@@ -35,6 +35,8 @@ function needText(options: MemberOptions, need: WaitReason, reports: readonly Re
   switch (need.kind) {
     case "init":
       return noClusterText(advertisePeerUrls, reports);
+    case "election":
+      return "No seed peer has a leader yet. It asks them again.";
     case "quorum":
       return "No seed peer has a quorum. Start the missing members. If other machines have replaced them, add one of those to --peers. If they are lost for good, run `quorate recover` with the same --peers.";
     case "current-peers": {
@@ -62,7 +64,7 @@ function needText(options: MemberOptions, need: WaitReason, reports: readonly Re
 }
 
 export function waitingText(options: MemberOptions, need: WaitReason, reports: readonly ReportFromUrl[]): string {
-  const silence = ["init", "quorum", "answer"].includes(need.kind) ? silenceText(reports) : "";
+  const silence = ["init", "election", "quorum", "answer"].includes(need.kind) ? silenceText(reports) : "";
   return `${needText(options, need, reports)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
 }
 

@@ -19,7 +19,9 @@ export async function fetchReport(
   const workMs = request.confirm === true ? confirmMs(rpc.deadlines) : 0;
   const result = await rpc.call([url], "report", request, { ...wait, workMs });
   if (result.kind === "answer") return answer(result.value);
-  if (result.kind !== "unimplemented") return silent(rpcFailureText(result), result.kind === "unknown");
+  if (result.kind === "unknown")
+    return { url, kind: "silent", why: result.why, isUnknown: true, tlsFault: result.tlsFault };
+  if (result.kind !== "unimplemented") return silent(rpcFailureText(result), false);
   const list = await rpc.members([url], wait);
   if (list.kind === "answer") return answer({ kind: "etcd", ...list.value });
   return list.kind === "unknown" && list.isLate ? silent(list.why, true) : silent(noPeerPort, false);

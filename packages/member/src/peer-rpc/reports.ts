@@ -1,5 +1,5 @@
 /** What a machine says about itself on its peer port. `quorate start`, `init` and `recover` decide by these reports. */
-import { type Deadlines, type MemberId, noMember } from "@quorate/base";
+import { type Deadlines, type MemberId, noMember, type TlsFault } from "@quorate/base";
 import * as v from "valibot";
 import {
   boolean,
@@ -88,7 +88,12 @@ export type Report =
   /** A member of etcd, which tells only its members. */
   | ({ readonly kind: "etcd" } & RemoteCluster)
   /** `isUnknown`: a member may run there. Otherwise the port is closed, or belongs to another program. */
-  | { readonly kind: "silent"; readonly why: string; readonly isUnknown: boolean };
+  | {
+      readonly kind: "silent";
+      readonly why: string;
+      readonly isUnknown: boolean;
+      readonly tlsFault?: TlsFault | undefined;
+    };
 
 /** A report, with the URL that was asked. The same process has answered at the `aliases`. */
 export type ReportFromUrl<One extends Report = Report> = One & {

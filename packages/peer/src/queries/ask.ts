@@ -1,7 +1,7 @@
 /** Sends one question to a peer URL, and tells an answer, a refused connection and silence apart. */
 import type { ClientRequest } from "node:http";
 import { answered, type RpcResult, noResponse, timedOut } from "@quorate/base";
-import { dialFailure } from "@quorate/platform";
+import { dialFailure, tlsFaultOf } from "@quorate/platform";
 import { DeadlineError, Dialer, type DialSettings, type ExchangeOptions, type HttpAnswer } from "../dialing/dialer.ts";
 import { statusPath } from "../host.ts";
 
@@ -40,9 +40,9 @@ export async function askAt(url: string, question: HttpQuestion, options: AskOpt
       const late = timedOut(timeoutMs, isOpen);
       return { ...late, why: cause.lookupText ?? late.why };
     }
-    const { code } = cause as NodeJS.ErrnoException;
-    if (code === "ECONNREFUSED" || code === "ENOENT") return { kind: "closed" };
-    return noResponse(dialFailure(cause as Error, url), isOpen);
+    const error = cause as NodeJS.ErrnoException;
+    if (error.code === "ECONNREFUSED" || error.code === "ENOENT") return { kind: "closed" };
+    return { ...noResponse(dialFailure(error, url), isOpen), tlsFault: tlsFaultOf(error, url) };
   } finally {
     if (kept === undefined) dialer.close();
   }

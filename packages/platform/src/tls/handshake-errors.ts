@@ -1,5 +1,5 @@
 /** Texts for failed handshakes. They are those of Go's TLS library, because operators search for them. */
-import { errorText, selfIssued } from "@quorate/base";
+import { errorText, selfIssued, type TlsFault } from "@quorate/base";
 
 const expired = "x509: certificate has expired or is not yet valid";
 const unknownAuthority = "x509: certificate signed by unknown authority";
@@ -61,16 +61,25 @@ export function handshakeFailure(error: Error, verificationCode: unknown): Hands
   return { text: handshake[code] ?? text, isSilent: false, isDistrust: /ALERT_(UNKNOWN_CA|\w*CERTIFICATE)/.test(code) };
 }
 
+const alertPattern = /alert ([a-z ]+)/;
+
+/** Tells whether a call to a peer port may have failed because of the TLS settings. */
+export function tlsFaultOf(error: NodeJS.ErrnoException, url: string): TlsFault | undefined {
+  const message = errorText(error);
+  if (/wrong version number|packet length too long/.test(message)) return "no-tls";
+  if (verification[error.code ?? ""] !== undefined || alertPattern.test(message)) return "distrust";
+  return error.code === "ECONNRESET" && /^(http|unix):/.test(url) ? "reset" : undefined;
+}
+
 /** Returns why a call to a peer port has failed, with the likely mistake if the TLS settings of the two sides differ. */
 export function dialFailure(error: NodeJS.ErrnoException, url: string): string {
-  const code = error.code ?? "";
+  const fault = tlsFaultOf(error, url);
   const message = errorText(error);
-  const why = verification[code];
+  const why = verification[error.code ?? ""];
   if (why === unknownAuthority)
     return `${why}; one side has the cluster key of another cluster or another CA, or this is a client port`;
-  if (/wrong version number|packet length too long/.test(message)) return "it does not use TLS";
-  const alert = /alert ([a-z ]+)/.exec(message)?.[1];
+  if (fault === "no-tls") return "it does not use TLS";
+  const alert = alertPattern.exec(message)?.[1];
   if (alert !== undefined) return `remote error: tls: ${alert}; it accepts only the certificate of a member`;
-  if (code !== "ECONNRESET" || !/^(http|unix):/.test(url)) return message;
-  return `${message}; it may require TLS`;
+  return fault === "reset" ? `${message}; it may require TLS` : message;
 }

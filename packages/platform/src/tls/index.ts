@@ -2,7 +2,7 @@ export { clientTlsOptions, connectSecurely } from "./client.ts";
 export { distrustedEvent } from "./dismissal.ts";
 export { type TlsFileEvents, type TlsFileNames, TlsFiles } from "./files.ts";
 export { TlsGate, type TlsGateOptions } from "./gate.ts";
-export { dialFailure } from "./handshake-errors.ts";
+export { dialFailure, tlsFaultOf } from "./handshake-errors.ts";
 export { isHost, subjectText } from "./names.ts";
 export { type OwnCertificate, ownCertificate } from "./own-certificate.ts";
 export { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
