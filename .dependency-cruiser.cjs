@@ -82,7 +82,7 @@ const rooms = {
     "server",
     "index",
   ],
-  "packages/daemon/src": ["launcher", "start join", "process", "index"],
+  "packages/daemon/src": ["launcher seed-urls volumes", "start join", "process", "check index"],
 };
 
 /** These packages compile without Node's types. */
@@ -98,11 +98,11 @@ const entryPoints = `^packages/(${[
   "client/src/concurrency/queue-rules\\.ts",
   "client/src/typed/(input|tls-settings)\\.ts",
   "config/src/(version|yaml)\\.ts",
-  "daemon/src/(join/index|start/index|start/seed-peers)\\.ts",
+  "daemon/src/(check/index|join/index|start/index|start/seed-peers)\\.ts",
   "doctor/src/finding\\.ts",
   "hosted/src/(embed|test-cluster)/index\\.ts",
   "keys/src/difference\\.ts",
-  "platform/src/(cluster-key/index|code-cache|followed-file|log-output|names/index|part-files|small-files|tcp|tls/(names|pem|renewed-ca))\\.ts",
+  "platform/src/(cluster-key/index|code-cache|followed-file|log-output|names/index|other-processes|part-files|small-files|tcp|tls/(names|pem|renewed-ca))\\.ts",
 ].join("|")})$`;
 
 function roomRules([folder, lines]) {

@@ -43,7 +43,7 @@ describe.skipIf(script === undefined)("quorate start", () => {
     expect((await follow(failed.output)).code).toBe(0);
 
     const member = inTerminal();
-    await member.waitForOutput(/Waiting for a cluster\.[^]*`quorate init`/);
+    await member.waitForOutput(/This machine waits for its cluster\.[^]*`quorate init`/);
     for (const fact of [/Name +m1\r/, `${join(cwd, "m1")}\r`, clientUrl]) expect(member.output).toMatch(fact);
     expect((await runProgram(ownBinary("quorate"), ["init", ...access], { cwd })).code).toBe(0);
     await member.waitForOutput(/Serving clients at [^]*member status`/);

@@ -3,12 +3,26 @@ import type { MachineHost } from "@quorate/machine";
 import type { StartMode } from "@quorate/member";
 import type { ZapLogger } from "@quorate/platform";
 import { QuorateServer, type ServerOverrides } from "@quorate/server";
-import type { CompleteFlags, ServerCommand, ServerConfig } from "@quorate/config";
+import { type CompleteFlags, readCommand, type ServerCommand, type ServerConfig } from "@quorate/config";
 
 export type ReadCommand = (completeFlags: CompleteFlags) => ServerCommand;
 
+/** Returns the function that reads this command line, with its variables and its configuration file. */
+export async function readerOf(
+  args: readonly string[],
+  variables: Readonly<Record<string, string | undefined>>,
+): Promise<ReadCommand> {
+  // The YAML library takes time to load, so it is loaded only when needed.
+  const namesFile = [...Object.keys(variables), ...args].some((word) => /config.file/i.test(word));
+  const parseYaml = namesFile ? (await import("@quorate/config/yaml")).parseYaml : undefined;
+  return (completeFlags) => readCommand(args, { variables, parseYaml, completeFlags });
+}
+
 /** The part of a `MachineHost` that depends on the start mode. */
-export type ServerSource = Pick<MachineHost<QuorateServer>, "mode" | "configure" | "setUp">;
+export interface ServerSource extends Pick<MachineHost<QuorateServer>, "mode" | "configure" | "setUp"> {
+  /** Returns the settings that `configure` has chosen last. */
+  currentConfig(): ServerConfig;
+}
 
 export interface Launch {
   readonly command: ServerCommand;
@@ -30,6 +44,7 @@ export const fixedSource = (
   overrides: ServerOverrides,
 ): ServerSource => ({
   mode,
+  currentConfig: () => config,
   configure: async () => undefined,
   setUp: () => QuorateServer.setUp(config, logger, overrides),
 });

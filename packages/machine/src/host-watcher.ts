@@ -18,8 +18,8 @@ import {
 } from "@quorate/base";
 import { loggedMemberId, missingVolume, storedMember } from "@quorate/datadir";
 
-const pollMs = 1000;
-const warningIntervalMs = 10_000;
+export const hostPollMs = 1000;
+export const hostWarningMs = 10_000;
 
 const addressAdvice =
   "If it has moved for good, put its new address into --peers, or set --initial-advertise-peer-urls.";
@@ -182,7 +182,7 @@ export class HostWatcher {
   }
 
   async #watch(tasks: TaskGroup, logger: Logger): Promise<void> {
-    const logThrottle = new LogThrottle(() => this.#probe.clock.nowMs(), warningIntervalMs);
+    const logThrottle = new LogThrottle(() => this.#probe.clock.nowMs(), hostWarningMs);
     while (!tasks.isStopped) {
       const mayWarn = logThrottle.passes("");
       const warn = (message: string, reason: string | undefined): void => {
@@ -190,7 +190,7 @@ export class HostWatcher {
       };
       warn("this machine waits for its cluster", this.obstacle);
       if (this.obstacle === undefined) warn("this member lacks its address", this.#absence);
-      await tasks.sleep(pollMs);
+      await tasks.sleep(hostPollMs);
       await this.#poll().catch((error: unknown) => warn("cannot look at this machine", errorText(error)));
       if (this.change !== undefined) this.#onChange?.();
     }

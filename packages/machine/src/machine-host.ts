@@ -45,6 +45,8 @@ export interface MachineHost<Server extends StartedServer> {
   configure(reason: string | undefined): Promise<HostWatcher | undefined>;
   /** In a process, this is `QuorateServer.setUp`. `daemon/start/quorate-start.ts` adds the cluster key and the seed peers. */
   setUp(): Promise<MemberSetup<Server>>;
+  /** Returns why the machine must wait for a volume, if the directories of the last `setUp` are empty and it is not mounted. */
+  awaitedMount?(): string | undefined;
   /** Resolves when the server is ready for clients. */
   serve(server: Server): Promise<void>;
   /** Closes the ports and the files. @param isShutdown the member still runs, and may first transfer its leadership. */

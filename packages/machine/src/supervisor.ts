@@ -1,8 +1,8 @@
 /** Does the work of each phase in `machine-state.ts`. `supervise` is the only loop that starts a member again. */
-import { hexId, invariant } from "@quorate/base";
+import { hexId, invariant, LogThrottle, sleepOn } from "@quorate/base";
 import { Storage, toJson, whyNoQuarantine, writeRemovalMarker } from "@quorate/datadir";
 import type { Joiner, MemberOptions, MemberPorts, MemberStopReason } from "@quorate/member";
-import type { HostWatcher } from "./host-watcher.ts";
+import { type HostWatcher, hostPollMs, hostWarningMs } from "./host-watcher.ts";
 import type { MachineHost, MemberSetup, StartedServer } from "./machine-host.ts";
 import {
   type HostChange,
@@ -69,6 +69,7 @@ class Supervisor<Server extends StartedServer> {
     const isStart = this.#phase === undefined || this.#phase.kind === "stopping";
     this.#phase = phase;
     if (isStart) this.#host.onStart();
+    this.#host.logger.log("info", "the machine enters a phase", { phase: phase.kind });
     invariant(phase.kind !== "exited", "a machine works after its exit");
     switch (phase.kind) {
       case "configuring":
@@ -122,7 +123,7 @@ class Supervisor<Server extends StartedServer> {
     }
     this.#options = undefined;
     this.#setup = await this.#host.setUp();
-    return { kind: "configured", obstacle: this.#watcher?.obstacle };
+    return { kind: "configured", obstacle: this.#host.awaitedMount?.() ?? this.#watcher?.obstacle };
   }
 
   async #waitForHost(reason: string): Promise<MachineEvent> {
@@ -132,9 +133,18 @@ class Supervisor<Server extends StartedServer> {
       answer: async () => "{}",
       receive: async () => ({ status: 409, body: reason }),
     });
-    await this.#watcher?.whenChanged();
+    await (reason === this.#watcher?.obstacle ? this.#watcher.whenChanged() : this.#whenMounted(reason));
     await listening?.close();
     return { kind: "machine-changed" };
+  }
+
+  async #whenMounted(reason: string): Promise<void> {
+    const { clock } = this.#parts.ports;
+    const logThrottle = new LogThrottle(() => clock.nowMs(), hostWarningMs);
+    while (!this.#isShutdown && this.#host.awaitedMount?.() === reason) {
+      if (logThrottle.passes("")) this.#host.logger.log("warn", "this machine waits for its cluster", { reason });
+      await sleepOn(clock, hostPollMs);
+    }
   }
 
   async #open(cause: StartCause, admission: Admission | undefined, memory: MachineMemory): Promise<MachineEvent> {

@@ -6,10 +6,13 @@ export {
 } from "./connection-budget.ts";
 export { decodeText } from "./decode-text.ts";
 export { withoutTrailingSeparator } from "./directory-path.ts";
+export { unmountedVolumeOf } from "./fstab.ts";
 export { hostName, localAddresses, localNetworks, stateHome } from "./host.ts";
 export { PinnedDisk } from "./pinned-disk.ts";
 export { HttpConnections } from "./http-connections.ts";
 export { InputBudget } from "./input-budget.ts";
+export { isJournal } from "./journal.ts";
+export { logDescriptorOf } from "./log-output.ts";
 export { mapKeyOf } from "./map-key.ts";
 export * from "./names/index.ts";
 export * from "./node-clock.ts";

@@ -7,10 +7,16 @@ export type { Rotation };
 
 export type LogOutput = Pick<Appender, "write" | "close">;
 
+/** Returns the descriptor for an item of `--log-outputs`. Undefined for a file. */
+export function logDescriptorOf(name: string): number | undefined {
+  if (name === "stdout") return 1;
+  return ["stderr", "default", "systemd/journal"].includes(name) ? 2 : undefined;
+}
+
 /** @param name one item of `--log-outputs`. @throws the system's error for a file that cannot be opened. */
 export function openLogOutput(name: string, rotation?: Rotation): LogOutput {
-  if (name === "stdout") return new Appender(1);
-  if (name === "stderr" || name === "default" || name === "systemd/journal") return new Appender(2);
+  const descriptor = logDescriptorOf(name);
+  if (descriptor !== undefined) return new Appender(descriptor);
   return rotation === undefined ? new Appender(name) : new RotatingFile(name, rotation);
 }
 

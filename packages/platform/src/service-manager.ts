@@ -69,15 +69,8 @@ export class ServiceManager {
 export const notifyReady = (variables: Readonly<Record<string, string | undefined>>, logger: Logger): Promise<void> =>
   new ServiceManager(variables, logger).notify({ isReady: true });
 
-/**
- * Creates the file for which `systemctl start` waits with deploy/quorate.service. Does nothing without that unit.
- * Never throws.
- *
- * @param variables the environment.
- */
-export function notifyStarted(variables: Readonly<Record<string, string | undefined>>, logger: Logger): void {
-  const { QUORATE_STARTED_FILE: path = "" } = variables;
-  if (path === "") return;
+/** Creates the file for which `systemctl start` waits with deploy/quorate.service. Never throws. */
+export function notifyStarted(path: string, logger: Logger): void {
   try {
     appendFileSync(path, "");
   } catch (error) {

@@ -1,5 +1,6 @@
 import type { LogFields, Logger, LogLevel } from "@quorate/base";
-import { type LogOutput, openLogOutput, type Rotation } from "./log-output.ts";
+import { isJournal, withPriority } from "./journal.ts";
+import { logDescriptorOf, type LogOutput, openLogOutput, type Rotation } from "./log-output.ts";
 
 /** Which lines are written, and how. */
 export interface LogStyle {
@@ -11,17 +12,23 @@ const ranks: Readonly<Record<string, number>> = { debug: 0, info: 1, warn: 2, er
 
 /** Writes log lines to all outputs. A line is never split. */
 export class LogOutputs {
-  readonly #outputs: LogOutput[];
+  readonly #outputs: { readonly output: LogOutput; readonly takesPriority: boolean }[];
 
   /** @param outputs the value of `--log-outputs`. @throws the system's error for a file that cannot be opened. */
   constructor(outputs: readonly string[], rotation?: Rotation) {
-    this.#outputs = outputs.map((output) => openLogOutput(output, rotation));
+    this.#outputs = outputs.map((name) => {
+      const descriptor = logDescriptorOf(name);
+      return {
+        output: openLogOutput(name, rotation),
+        takesPriority: descriptor !== undefined && isJournal(descriptor),
+      };
+    });
   }
 
-  write(line: string): void {
-    for (const output of this.#outputs) {
+  write(line: string, level: LogLevel): void {
+    for (const { output, takesPriority } of this.#outputs) {
       try {
-        output.write(line);
+        output.write(takesPriority ? withPriority(line, level) : line);
       } catch {
         // The line is lost. A full pipe or a closed reader must not stop the member.
       }
@@ -29,7 +36,7 @@ export class LogOutputs {
   }
 
   close(): void {
-    for (const output of this.#outputs.splice(0)) output.close();
+    for (const { output } of this.#outputs.splice(0)) output.close();
   }
 }
 
@@ -88,12 +95,13 @@ export class ZapLogger implements Logger {
     if (this.#console) {
       const parts = [ts, level, ...(this.#name === undefined ? [] : [this.#name]), this.#caller, message];
       if (Object.keys(fields).length > 0) parts.push(JSON.stringify(fields, jsonValue));
-      this.#outputs.write(`${parts.join("\t")}\n`);
+      this.#outputs.write(`${parts.join("\t")}\n`, level);
       return;
     }
     const named = this.#name === undefined ? {} : { logger: this.#name };
     this.#outputs.write(
       `${JSON.stringify({ level, ts, ...named, caller: this.#caller, msg: message, ...fields }, jsonValue)}\n`,
+      level,
     );
   }
 

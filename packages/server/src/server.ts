@@ -286,7 +286,7 @@ export class QuorateServer {
   }
 
   static async #start(parts: ServerParts, onStop: (reason: MemberStopReason) => void): Promise<QuorateServer> {
-    const { config, logger, overrides, ports, storage, dial } = parts;
+    const { config, logger, ports, storage, dial } = parts;
     const server = new QuorateServer(parts, onStop);
     try {
       server.#peerPort = await listenToPeers(server.#transport, server.member, config, logger);
@@ -301,7 +301,6 @@ export class QuorateServer {
     server.#slowness.start();
     server.member.start();
     server.#backgroundJobs = startBackgroundJobs(server.member, config, { clock: ports.clock, logger, dial });
-    overrides.onStarted?.();
     return server;
   }
 

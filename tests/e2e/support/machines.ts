@@ -2,7 +2,7 @@
  * The machines of the runbooks in docs/, on this one. `10.0.X.Y` becomes `127.0.X.Y`, the ports become free
  * ones, and each machine has its own `/etc/quorate` and `/var/lib/quorate`. This file plays the part of systemd.
  */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { expect } from "vitest";
 import {
@@ -202,7 +202,14 @@ export class Machines {
     );
     const args = "QUORATE_PEERS" in env ? ["start"] : [];
     const command = this.programs.get(name) ?? ownBinary("quorate");
-    this.#processes.set(name, this.#scope.spawn({ name, command, args, env }));
+    const started = join(this.#scope.dir("run"), "started");
+    const process = this.#scope.spawn({ name, command, args, env: { ...env, QUORATE_STARTED_FILE: started } });
+    this.#processes.set(name, process);
+    // The unit returns only then, so no later step of a runbook may be needed for it.
+    const isOver = (): boolean => this.programs.has(name) || existsSync(started) || process.exit !== undefined;
+    await waitFor(`the start of ${name}`, isOver, { timeoutMs: 90_000 }).catch((error: unknown) => {
+      throw new Error(`${String(error)}\n${this.#logs()}`, { cause: error });
+    });
   }
 
   #logs(): string {

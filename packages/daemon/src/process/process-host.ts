@@ -1,13 +1,15 @@
 /** The `MachineHost` of a process: signals, the service manager, and the log lines and codes of an exit. */
-import { errorText } from "@quorate/base";
+import { errorText, invariant } from "@quorate/base";
 import { BootError, diskErrorText } from "@quorate/datadir";
-import type { MachineExit, MachineHost } from "@quorate/machine";
-import type { StartMode } from "@quorate/member";
+import type { MachineExit, MachineHost, MemberSetup } from "@quorate/machine";
+import type { Member, MemberPorts, StartMode } from "@quorate/member";
 import { NodeDisk, type ServiceManager, type ZapLogger } from "@quorate/platform";
 import { hasWalFiles, type QuorateServer } from "@quorate/server";
 import type { ServerConfig } from "@quorate/config";
 import type { ServerSource } from "../launcher.ts";
+import { awaitedMountOf } from "../volumes.ts";
 import { startFields } from "./settings-log.ts";
+import type { StartReport } from "./start-report.ts";
 import type { TerminalLog } from "./terminal-log.ts";
 
 const signals = ["SIGTERM", "SIGINT"] as const;
@@ -43,6 +45,8 @@ interface ProcessParts {
   readonly config: ServerConfig;
   readonly logger: ZapLogger;
   readonly manager: ServiceManager;
+  /** Undefined unless the unit waits for one. */
+  readonly startReport: StartReport | undefined;
   readonly terminal: TerminalLog | undefined;
 }
 
@@ -51,10 +55,11 @@ type Host = MachineHost<QuorateServer>;
 export class ProcessHost implements Host {
   readonly mode: StartMode["kind"];
   readonly configure: Host["configure"];
-  readonly setUp: Host["setUp"];
   readonly logger: ZapLogger;
   readonly shutdown: Promise<void>;
+  readonly #source: ServerSource;
   readonly #parts: ProcessParts;
+  #ports: MemberPorts | undefined;
   #signal: NodeJS.Signals | undefined;
   #onSignal: (signal: NodeJS.Signals) => void = () => undefined;
   #firstError: string | undefined;
@@ -62,7 +67,7 @@ export class ProcessHost implements Host {
   constructor(source: ServerSource, parts: ProcessParts) {
     this.mode = source.mode;
     this.configure = source.configure;
-    this.setUp = source.setUp;
+    this.#source = source;
     this.logger = parts.logger;
     this.#parts = parts;
     this.shutdown = new Promise((resolve) => {
@@ -84,11 +89,31 @@ export class ProcessHost implements Host {
     this.logger.log("info", "starting an etcd server", startFields(config, hasWalFiles(config, new NodeDisk())));
   }
 
+  async setUp(): Promise<MemberSetup<QuorateServer>> {
+    const setup = await this.#source.setUp();
+    this.#ports = setup.ports;
+    return setup;
+  }
+
+  awaitedMount(): string | undefined {
+    return awaitedMountOf(this.#source.currentConfig());
+  }
+
+  /** Called when the machine begins to wait for other machines. @param member undefined if it runs none. */
+  onWaiting(member?: Member): void {
+    invariant(this.#ports !== undefined, "a machine waits before it is set up");
+    this.#parts.startReport?.onWaiting({ config: this.#source.currentConfig(), ports: this.#ports, member });
+  }
+
   async serve(server: QuorateServer): Promise<void> {
-    const { manager, terminal } = this.#parts;
+    const { manager, startReport, terminal } = this.#parts;
     if (terminal !== undefined) terminal.server = server;
     for (const name of signals) process.on(name, this.#onSignal);
+    this.onWaiting(server.member);
     await server.serveClients();
+    // The member may have been removed or stopped before it was ready.
+    if (!server.hasServed) return;
+    startReport?.onServing();
     // It logs its own failures, and the member has served without it.
     manager.notify({ isReady: true }).catch(() => undefined);
   }

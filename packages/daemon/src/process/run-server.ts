@@ -2,14 +2,13 @@ import { isatty } from "node:tty";
 import { hideSecrets } from "@quorate/base";
 import type { StartMode } from "@quorate/member";
 import { supervise } from "@quorate/machine";
-import { LogOutputs, notifyStarted, ServiceManager, tuneV8, warnOfResizes, ZapLogger } from "@quorate/platform";
+import { isJournal, LogOutputs, ServiceManager, tuneV8, warnOfResizes, ZapLogger } from "@quorate/platform";
 import { AuditOutput, authVariableIn, type ServerOverrides } from "@quorate/server";
 import {
   type CompleteFlags,
   type FlagProblem,
   goErrorText,
   helpText,
-  readCommand,
   type ServerCommand,
   type ServerConfig,
   serverFlags,
@@ -17,8 +16,9 @@ import {
   versionText,
   withoutStart,
 } from "@quorate/config";
-import { flagsLauncher, type Launch, type Launcher } from "../launcher.ts";
+import { flagsLauncher, type Launch, type Launcher, readerOf } from "../launcher.ts";
 import { exitCodeOf, ProcessHost, startFailure } from "./process-host.ts";
+import { StartReport } from "./start-report.ts";
 import { logFlags, TerminalLog } from "./terminal-log.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -43,21 +43,17 @@ export async function runServer(
   usage: UsageOutput,
   launcher: Launcher = flagsLauncher(withoutStart),
 ): Promise<number> {
-  // The YAML library takes time to load, so it is loaded only when needed.
-  const namesFile = [...Object.keys(env), ...args].some((word) => /config.file/i.test(word));
-  const parseYaml = namesFile ? (await import("@quorate/config/yaml")).parseYaml : undefined;
+  const readLine = await readerOf(args, env);
   let hasLogFlags = false;
-  const read = (complete: CompleteFlags): ServerCommand => {
-    const completeFlags: CompleteFlags = (flags) => {
+  const read = (complete: CompleteFlags): ServerCommand =>
+    readLine((flags) => {
       hasLogFlags = logFlags.some((name) => flags.isGiven(name));
       return complete(flags);
-    };
-    return readCommand(args, { variables: env, parseYaml, completeFlags });
-  };
+    });
   const launch = await launcher.launch(read);
   const { command } = launch;
   // `quorate start` replaces no command of etcd, so its log may differ from etcd's.
-  const terminal = launcher.mode === "start" && !hasLogFlags && isatty(2) ? openTerminal() : undefined;
+  const terminal = launcher.mode === "start" && !hasLogFlags ? openTerminal(env) : undefined;
   switch (command.kind) {
     case "version":
       process.stdout.write(
@@ -103,11 +99,14 @@ function reportProblems(logger: ZapLogger, problems: readonly FlagProblem[], mod
   }
 }
 
-function openTerminal(): TerminalLog {
+/** Returns undefined unless a person reads the log: in a terminal, or in the journal of a unit that asks for plain text. */
+function openTerminal(env: Environment): TerminalLog | undefined {
+  const isTerminal = isatty(2);
+  if (!isTerminal && !(env["QUORATE_PLAIN_JOURNAL"] === "true" && isJournal(2))) return undefined;
   const stderr = new LogOutputs(["stderr"]);
   return new TerminalLog({
-    write: (text) => stderr.write(text),
-    columns: () => process.stderr.columns || 80,
+    write: (text, level) => stderr.write(text, level),
+    columns: isTerminal ? () => process.stderr.columns || 80 : undefined,
     wallMs: () => Date.now(),
   });
 }
@@ -138,7 +137,8 @@ async function serve(
     logger.log("fatal", "cannot open the audit log", { error: `--audit-log ${auditLog}: ${goErrorText(error)}` });
     return 1;
   }
-  const onStarted = (): void => notifyStarted(env, logger);
+  const { QUORATE_STARTED_FILE: startedFile = "" } = env;
+  const startReport = startedFile === "" ? undefined : new StartReport(startedFile, logger);
   const manager = new ServiceManager(env, logger);
   // An installer may start the missing members only when this one is ready.
   const onMissingMembers: ServerOverrides["onMissingMembers"] = ({ names, hasMajority }) =>
@@ -146,11 +146,12 @@ async function serve(
     void manager.notify({ isReady: hasMajority, status: `waiting for ${names.join(", ")} to bootstrap the cluster` });
   const source = launch.sourceOf(config, logger, {
     audit,
-    onStarted,
+    onDiscovering: () => host.onWaiting(),
+    onWaiting: () => host.onWaiting(),
     onMissingMembers,
     authVariable: authVariableIn(env),
   });
-  const host = new ProcessHost(source, { config, logger, manager, terminal });
+  const host: ProcessHost = new ProcessHost(source, { config, logger, manager, startReport, terminal });
   const exit = await supervise(host);
   host.repeatError(exit);
   await audit?.drain();

@@ -23,12 +23,16 @@ export const hiddenWarnings: readonly string[] = [
   "lost TCP streaming connection with remote peer",
 ];
 
-/** The entries of level `info` that are shown as they are. Most of them end a warning. */
+/** The entries of level `info` that are shown as they are, without their cause after ", because". Most end a warning. */
 export const shownInfos: readonly string[] = [
   "a change of members starts",
   "a change of members has ended",
   "changed settings of the cluster",
+  "the cluster has a quorum, so the start is complete when this member serves",
+  "compacted the oldest revisions",
   "recorded the new peer URLs of a member",
+  "sending clients to the other members",
+  "sending clients to the other members until this member has caught up",
   "serving clients again",
   "the cluster has recovered",
   "the disk works again",
@@ -55,6 +59,7 @@ export const rewordedEntries: ReadonlyMap<string, (entry: JsonLogEntry) => Termi
       sentences: valueText(entry["reason"]).split(/(?<=\.) (?=[A-Z])/),
     }),
   ],
+  ["the machine enters a phase", (entry) => text(`Phase: ${valueText(entry["phase"])}.`)],
   ["starting etcd server", () => ({ kind: "started" })],
   ["ready to serve client requests", () => ({ kind: "serving" })],
   ["peer became active", (entry) => peerEvent(entry["peer-id"])],
@@ -98,7 +103,7 @@ export function terminalEventOf(entry: JsonLogEntry, nameOf: (id: string) => str
   if (leader !== null)
     return text(leader[1] === undefined ? "This member has no leader." : `The leader is ${nameOf(leader[1])}.`);
   if (level === "info")
-    return shownInfos.includes(msg)
+    return shownInfos.includes(msg.replace(/, because .*/, ""))
       ? text(`${msg.charAt(0).toUpperCase()}${msg.slice(1)}.`, detailsOf(entry, nameOf))
       : undefined;
   if (hiddenWarnings.includes(msg)) return undefined;

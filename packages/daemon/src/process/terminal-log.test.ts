@@ -53,6 +53,7 @@ test.each([
   ["info", "raft.node: a1 changed leader from b2 to c3 at term 3", {}, ["The leader is c3."]],
   ["info", "raft.node: a1 lost leader b2 at term 3", {}, ["This member has no leader."]],
   ["info", "the disk works again", {}, ["The disk works again."]],
+  ["info", "compacted the oldest revisions, because of x", {}, ["Compacted the oldest revisions, because of x."]],
   [
     "warn",
     "something new",
@@ -64,6 +65,21 @@ test.each([
   ["warn", "a name", { name: "\x1b[2Ja\nb" }, ["Warning: a name", "name: \\x1b[2Ja\\x0ab"]],
 ])("a terminal words or hides the %s entry %j", (level, message, fields, lines) => {
   expect(setUp().log(level, message, fields)).toEqual(lines);
+});
+
+test("the journal gets each entry with its level, without a time and without line breaks in a sentence", () => {
+  const written = [];
+  const journal = new TerminalLog({ write: (...both) => written.push(both), columns: undefined, wallMs: () => 0 });
+  const logger = new ZapLogger(journal, { level: "info", format: "json" });
+  const error = "a long text ".repeat(20).trim();
+  logger.log("error", "wrong", { error });
+  logger.log("info", "the machine enters a phase", { phase: "opening" });
+  logger.log("warn", "lost contact with a peer", { "peer-id": "b2", error: "refused" });
+  expect(written).toEqual([
+    [`Error: wrong\n  ${error}\n`, "error"],
+    ["Phase: opening.\n", "info"],
+    ["Warning: member b2 is unreachable\n  refused\n", "warn"],
+  ]);
 });
 
 test("a terminal breaks long lines at its width, but not inside a command", () => {
@@ -78,11 +94,15 @@ test("a terminal breaks long lines at its width, but not inside a command", () =
 test("a waiting machine shows only the new sentences of its reason, until its member has started", () => {
   const { log } = setUp();
   const wait = (reason) => log("warn", "this machine waits for its cluster", { reason });
-  expect(wait("Run init. No answer from a.b.")).toEqual(["Waiting for a cluster.", "Run init.", "No answer from a.b."]);
+  expect(wait("Run init. No answer from a.b.")).toEqual([
+    "This machine waits for its cluster.",
+    "Run init.",
+    "No answer from a.b.",
+  ]);
   expect(wait("Run init.")).toEqual([]);
   expect(wait("Run init. No answer from c.")).toEqual(["Still waiting.", "No answer from c."]);
   log("info", "starting etcd server");
-  expect(wait("Run init.")).toEqual(["Waiting for a cluster.", "Run init."]);
+  expect(wait("Run init.")).toEqual(["This machine waits for its cluster.", "Run init."]);
 });
 
 test("a terminal shows the loss and the return of a peer once each", () => {
@@ -131,5 +151,7 @@ test("each message that the terminal selects is still logged by the code", () =>
     .map((file) => readFileSync(file, "utf8"))
     .join();
   const messages = [...hiddenWarnings, ...shownInfos, ...rewordedEntries.keys()];
-  expect(messages.filter((message) => !code.includes(`"${message}"`))).toEqual([]);
+  expect(
+    messages.filter((message) => !code.includes(`"${message}"`) && !code.includes(`${message}, because `)),
+  ).toEqual([]);
 });

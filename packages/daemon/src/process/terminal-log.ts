@@ -1,7 +1,7 @@
-/** The log of `quorate start` in a terminal: a few readable lines instead of JSON. */
+/** The log of `quorate start` in a terminal or in the journal: a few readable lines instead of JSON. */
 import { resolve } from "node:path";
 import { ctlAdvice } from "@quorate/api";
-import { escapeControls, hexId, type MemberId, wrapWords } from "@quorate/base";
+import { escapeControls, hexId, type LogLevel, type MemberId, wrapWords } from "@quorate/base";
 import { type MemberUrl, quorateVersion, type ServerConfig } from "@quorate/config";
 import { unknownHost } from "@quorate/server";
 import { type JsonLogEntry, type TerminalEvent, terminalEventOf } from "./terminal-events.ts";
@@ -17,8 +17,9 @@ export const logFlags: readonly string[] = [
 ];
 
 export interface TerminalPorts {
-  write(text: string): void;
-  columns(): number;
+  write(text: string, level: LogLevel): void;
+  /** Undefined for the journal, which adds the time, and has no width. */
+  readonly columns: (() => number) | undefined;
   wallMs(): number;
 }
 
@@ -71,12 +72,12 @@ export class TerminalLog {
       "Peer URL": urlsText(config.initialAdvertisePeerUrls),
     };
     const lines = Object.entries(rows).map(([label, value]) => `  ${label.padEnd(12)}${escapeControls(value)}\n`);
-    this.#ports.write(`Quorate ${quorateVersion}\n${lines.join("")}\n`);
+    this.#ports.write(`Quorate ${quorateVersion}\n${lines.join("")}\n`, "info");
   }
 
-  write(line: string): void {
+  write(line: string, level: LogLevel): void {
     const event = terminalEventOf(JSON.parse(line) as JsonLogEntry, (id) => this.#nameOf(id));
-    if (event !== undefined) this.#onEvent(event);
+    if (event !== undefined) this.#onEvent(event, level);
   }
 
   close(): void {
@@ -87,10 +88,10 @@ export class TerminalLog {
     return this.server?.member.stateMachine.membership.list().find((one) => hexId(one.id) === id)?.name || id;
   }
 
-  #onEvent(event: TerminalEvent): void {
+  #onEvent(event: TerminalEvent, level: LogLevel): void {
     switch (event.kind) {
       case "text":
-        return this.#show(event.title, event.details);
+        return this.#show(level, event.title, event.details);
       case "waiting":
         return this.#onWaiting(event.sentences);
       case "peer":
@@ -99,12 +100,12 @@ export class TerminalLog {
         this.#waitingFor = [];
         this.#unreachable.clear();
         this.#isServing = false;
-        return this.#show("The member has started, and waits for a leader.");
+        return this.#show("info", "The member has started, and waits for a leader.");
       case "serving": {
         const config = this.server?.config;
         if (this.#isServing || config === undefined) return;
         this.#isServing = true;
-        return this.#show(`Serving clients at ${urlsText(config.advertiseClientUrls)}.`, [
+        return this.#show("info", `Serving clients at ${urlsText(config.advertiseClientUrls)}.`, [
           "Next: look at the members with",
           statusCommand(config),
         ]);
@@ -116,24 +117,29 @@ export class TerminalLog {
     const before = this.#waitingFor;
     const news = sentences.filter((sentence) => !before.includes(sentence));
     this.#waitingFor = sentences;
-    if (news.length > 0) this.#show(before.length === 0 ? "Waiting for a cluster." : "Still waiting.", news);
+    if (news.length > 0)
+      this.#show("warn", before.length === 0 ? "This machine waits for its cluster." : "Still waiting.", news);
   }
 
   #onPeer(id: string, error: string | undefined): void {
     if (error === undefined) {
-      if (this.#unreachable.delete(id)) this.#show(`Member ${this.#nameOf(id)} is reachable again.`);
+      if (this.#unreachable.delete(id)) this.#show("info", `Member ${this.#nameOf(id)} is reachable again.`);
     } else if (!this.#unreachable.has(id)) {
       this.#unreachable.add(id);
-      this.#show(`Warning: member ${this.#nameOf(id)} is unreachable`, [error]);
+      this.#show("warn", `Warning: member ${this.#nameOf(id)} is unreachable`, [error]);
     }
   }
 
-  #show(title: string, details: readonly string[] = []): void {
-    const width = this.#ports.columns() - indent.length;
-    const text = [title, ...details].flatMap((part) => wrapWords(escapeControls(part), width)).join(`\n${indent}`);
+  #show(level: LogLevel, title: string, details: readonly string[] = []): void {
+    const parts = [title, ...details].map((part) => escapeControls(part));
+    const text = parts.join("\n  ");
     const atMs = this.#ports.wallMs();
     if (text === this.#last.text && Math.abs(atMs - this.#last.atMs) < repeatMs) return;
     this.#last = { text, atMs };
-    this.#ports.write(`${new Date(atMs).toTimeString().slice(0, 8).padEnd(indent.length)}${text}\n`);
+    const columns = this.#ports.columns?.();
+    if (columns === undefined) return this.#ports.write(`${text}\n`, level);
+    const lines = parts.flatMap((part) => wrapWords(part, columns - indent.length));
+    const time = new Date(atMs).toTimeString().slice(0, 8).padEnd(indent.length);
+    this.#ports.write(`${time}${lines.join(`\n${indent}`)}\n`, level);
   }
 }

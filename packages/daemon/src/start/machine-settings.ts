@@ -1,12 +1,12 @@
 /** Chooses the directory of `quorate start`, and gives the `HostWatcher` the facts about this machine. */
 import { isIP } from "node:net";
 import { resolve } from "node:path";
-import { isMainThread } from "node:worker_threads";
 import { hasMemberFiles, type HostProbe, HostWatcher } from "@quorate/machine";
 import { hostName, localNetworks, NodeClock, NodeDisk, PinnedDisk } from "@quorate/platform";
 import type { ServerCommand, ServerConfig } from "@quorate/config";
 import { tcpUrlsOf, unknownHost } from "@quorate/server";
 import type { ReadCommand } from "../launcher.ts";
+import { enterWorkingDirectory } from "../volumes.ts";
 import { AddressSearch } from "./address-search.ts";
 import { type DirectoryQuestion, DirectorySearch } from "./directory-search.ts";
 import { whyAmbiguous } from "./own-directory.ts";
@@ -88,13 +88,4 @@ function typedIn(config: ServerConfig): Omit<DirectoryQuestion, "isNameDefault">
   const { name, walDir, peers, isInsecure, initialAdvertisePeerUrls: urls } = config;
   const typedUrls = urls.some(({ host }) => host === unknownHost) ? undefined : urls;
   return { name, walDir: walDir || undefined, seedPeers: parseSeedPeers(peers, !isInsecure), typedUrls };
-}
-
-/** After a mount over the working directory, relative paths would still lead into the hidden one. */
-function enterWorkingDirectory(): void {
-  try {
-    if (isMainThread) process.chdir(process.cwd());
-  } catch {
-    // A member with absolute paths needs no working directory.
-  }
 }

@@ -13,7 +13,7 @@ import { openKeyPolicies } from "./key-policies.ts";
 import { chooseSettings, type MachineSettings } from "./machine-settings.ts";
 import { type IsOneMachine, isOnThisMachine, parseSeedPeers, resolveSeedPeers } from "./seed-peers.ts";
 
-function peersPortOf(
+export function peersPortOf(
   { peers, isInsecure, rejoinsRemoved, initialAdvertisePeerUrls }: ServerConfig,
   ports: Pick<MemberPorts, "clock" | "peerRpc">,
 ): PeersPort {
@@ -54,6 +54,7 @@ function sourceOf(
   let policies: TlsPolicies | undefined;
   return {
     mode: "start",
+    currentConfig: () => settings.config,
     configure: async (reason) => {
       if (reason !== undefined) settings = await chooseAgain(read, reason, logger);
       const { config, disk, unused, watcher } = settings;

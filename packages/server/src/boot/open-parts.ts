@@ -91,7 +91,6 @@ export async function prepareServer(
     listen: async (host) => {
       const listening = await openWaitingPorts({ config, logger, scheduler, tls }, host);
       overrides.onWaiting?.();
-      overrides.onStarted?.();
       return listening;
     },
   };
@@ -112,7 +111,8 @@ export async function findOptions(
   if (isNew && isFirst) checkRequiredAuth(overrides.authVariable, false);
   const discovers =
     isNew && ports.mode.kind === "flags" && (config.discovery.srv !== "" || config.discovery.endpoints.length > 0);
-  if (discovers) overrides.onStarted?.();
+  // Only the registry waits for the other members. DNS answers at once.
+  if (discovers && config.discovery.srv === "") overrides.onDiscovering?.();
   const complete = discovers
     ? await (await import("../discovery/discover.ts")).discover(config, ports.peerRpc, logger)
     : config;

@@ -19,9 +19,9 @@ export interface ServerOverrides extends Pick<DialSettings, "portFor">, Pick<Mem
   /** Replaces the files of the TLS flags. */
   readonly openTls?: (() => Promise<TlsPolicies>) | undefined;
   readonly startPasswordThread?: () => Promise<PasswordThread>;
-  /** Called when the member runs, and before each long wait for a cluster or a disk. Its settings are usable then. */
-  readonly onStarted?: () => void;
-  /** Called when the machine has opened its ports, and waits for its cluster. */
+  /** Called before the machine waits for the other members at the registry of `--discovery-endpoints`. */
+  readonly onDiscovering?: () => void;
+  /** Called when the machine has opened its ports, and waits for its cluster or for a volume. */
   readonly onWaiting?: () => void;
   /** Called when a put, a deletion or a transaction was applied, before its response. */
   readonly onWrite?: (call: Call) => void;
