@@ -4,7 +4,7 @@ import { helpHint } from "./help-output.ts";
 
 /** The commands of each program that the other programs may suggest. A test compares this list with the real ones. */
 export const wellKnown: readonly string[] = Object.entries({
-  quorate: "start,init,recover,dev,console,join,gateway,grpc-proxy,help,version",
+  quorate: "start,check,init,recover,dev,console,join,gateway,grpc-proxy,help,version",
   quoratectl:
     "put,get,del,ls,export,import,history,watch,txn,lease,lock,elect,member,cluster,endpoint,alarm,compaction,defrag,snapshot save,backup,undo," +
     "auth,user,role,doctor,usage,move-leader",

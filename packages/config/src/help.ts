@@ -11,6 +11,7 @@ export const usageText = `Usage:
   quorate recover        Continue a cluster that has lost its quorum for good.
   quorate console        Show a cluster in the browser.
                          These four take --peers a,b,c --cluster-key FILE.
+  quorate check          Test the settings of a member before a restart.
   quorate dev            Start a test cluster of three members on this machine.
   quorate help COMMAND   Explain one command.
   quorate version        Print the version.

@@ -22,7 +22,7 @@ export { makeDurableDirectory, type OpenedLog } from "./files/log-opening.ts";
 export { finalMembership, possibleMemberships } from "./files/logged-state.ts";
 export { missingVolume } from "./files/missing-volume.ts";
 export { defragmentFile, hashOfFile, migrateStorage, MigrationError, type OfflinePorts } from "./files/offline.ts";
-export { isDamage, pathsOf, prepareDirectory, toBootError } from "./files/opening.ts";
+export { checkDirectory, checkOwner, isDamage, pathsOf, prepareDirectory, toBootError } from "./files/opening.ts";
 export { adviseOther, adviseSelf, ownMachine } from "./files/own-machine.ts";
 export {
   type FormerMember,

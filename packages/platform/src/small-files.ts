@@ -1,7 +1,9 @@
 /** Functions for small files: to read them at the start, to write them durably, and to append log lines. */
 import {
+  accessSync,
   chmodSync,
   closeSync,
+  constants,
   existsSync,
   fchmodSync,
   fchownSync,
@@ -42,6 +44,22 @@ export function isPipe(path: string): boolean {
 /** Returns the absolute path without symbolic links. @throws the system's error. */
 export function realPath(path: string): string {
   return realpathSync(path);
+}
+
+/**
+ * Checks that this process may change `path`, or create it. Changes nothing.
+ *
+ * @param createsParents the caller would create the missing folders too. @throws the system's error.
+ */
+export function checkWritable(path: string, createsParents: boolean): void {
+  try {
+    accessSync(path, constants.R_OK | constants.W_OK);
+  } catch (error) {
+    const parent = dirname(path);
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT" || parent === path) throw error;
+    if (createsParents && !existsSync(parent)) checkWritable(parent, true);
+    else accessSync(parent, constants.W_OK | constants.X_OK);
+  }
 }
 
 /** Creates a directory with its parents. Node's own recursive option never returns below /proc. This function throws. */

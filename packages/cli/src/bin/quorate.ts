@@ -19,6 +19,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (first === "dev") return (await import("../dev/main.ts")).runDev(args.slice(1));
   if (first === "console") return (await import("../console.ts")).runConsole(args.slice(1));
   if (first === "init" || first === "recover") return (await import("../lifecycle/main.ts")).runLifecycle(args);
+  if (first === "check") return (await import("../check/main.ts")).runCheck(args.slice(1));
   if (first === "kubernetes") return (await import("../kubernetes/main.ts")).runKubernetes(args.slice(1));
   if (first === "gateway") return (await import("../proxy/gateway.ts")).runGateway(args.slice(1));
   if (first === "grpc-proxy") return (await import("../proxy/grpc-proxy.ts")).runGrpcProxy(args.slice(1));

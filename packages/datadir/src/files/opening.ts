@@ -68,14 +68,9 @@ export function pathsOf({
   return { walDir: walDir ?? `${dataDir}/member/wal`, snapDir, databasePath: `${snapDir}/db` };
 }
 
-/**
- * Creates the folders of a member. Call it before `Storage.open`.
- *
- * @returns whether the directory has a log. @throws BootError if it has none, and must not get a new one.
- */
-export async function prepareDirectory(options: StorageOptions, ports: StoragePorts): Promise<boolean> {
-  const { disk } = ports;
-  const { walDir, snapDir, databasePath } = pathsOf(options);
+/** Returns whether the directory has a log. @throws BootError if it has none, and must not get a new one. */
+export function checkDirectory(options: StorageOptions, disk: Disk): boolean {
+  const { walDir, databasePath } = pathsOf(options);
   const hasLog = disk.info(walDir) !== undefined && disk.list(walDir).some((name) => name.endsWith(".wal"));
   const hadDatabase = (disk.info(databasePath)?.size ?? 0) > 0;
   if (!hasLog && hadDatabase) {
@@ -99,7 +94,13 @@ export async function prepareDirectory(options: StorageOptions, ports: StoragePo
       `${needsData} is for a copy of a member's data, but --data-dir ${options.dataDir} has none; check the path, or remove the flag`,
     );
   }
-  await makeDurableDirectory(disk, options.dataDir, snapDir);
+  return hasLog;
+}
+
+/** Like `checkDirectory`, and creates the folders of a member. Call it before `Storage.open`. */
+export async function prepareDirectory(options: StorageOptions, ports: StoragePorts): Promise<boolean> {
+  const hasLog = checkDirectory(options, ports.disk);
+  await makeDurableDirectory(ports.disk, options.dataDir, pathsOf(options).snapDir);
   if (!hasLog) await forgetIdentity(options, ports);
   return hasLog;
 }
@@ -140,7 +141,9 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     let { stateMachine } = state;
     alignOlderMembers(stateMachine, opened.snapshot, opened.entries, options.learnersMax);
     adoptStoredConfState(opened, stateMachine, logger);
-    checkOwner(options, steps.namesOthers, opened.memberId, loggedMembers(opened, stateMachine));
+    const members = loggedMembers(opened, stateMachine);
+    const recorded = members.find(({ id }) => id === opened.memberId);
+    if (recorded !== undefined) checkOwner(options, recorded, steps.namesOthers || members.length > 1);
     checkClusterVersion(options, possibleMemberships(opened, stateMachine).at(-1)?.clusterVersion ?? "");
     opened = await steps.afterMembers(opened, stateMachine, lastWriteMs);
     await restore(state, ports);
@@ -259,19 +262,19 @@ async function reconcile(files: DatabaseFiles, opened: OpenedLog, current: State
  * That is safe if the directory and the flags both have one member. If the flags name other machines, those have
  * probably restored the same backup, and each would serve a cluster of its own. With `--force-new-cluster`, the
  * operator asks for just that, and with this directory.
+ *
+ * @param hasOthers the flags or the directory name other machines. @throws BootError
  */
-function checkOwner(
+export function checkOwner(
   options: StorageOptions,
-  namesOthers: boolean,
-  memberId: MemberId,
-  members: readonly MemberRecord[],
+  recorded: Pick<MemberRecord, "id" | "name" | "peerUrls">,
+  hasOthers: boolean,
 ): void {
-  if (options.forceNewCluster === true || (!namesOthers && members.length === 1)) return;
-  const recorded = members.find(({ id }) => id === memberId);
-  if (recorded === undefined || recorded.name === "" || recorded.name === options.name) return;
+  if (options.forceNewCluster === true || !hasOthers) return;
+  if (recorded.name === "" || recorded.name === options.name) return;
   if (recorded.peerUrls.some((url) => options.advertisePeerUrls.includes(url))) return;
   throw new BootError(
-    `--data-dir ${options.dataDir} belongs to member ${hexId(memberId)} named "${recorded.name}" with peer URLs ` +
+    `--data-dir ${options.dataDir} belongs to member ${hexId(recorded.id)} named "${recorded.name}" with peer URLs ` +
       `${recorded.peerUrls.join(",")}, not to --name ${options.name}; to continue this member at other URLs, ` +
       adviseSelf(options, { clause: `start with --name ${shellWord(recorded.name)}` }, "update-url"),
   );

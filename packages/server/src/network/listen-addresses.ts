@@ -26,9 +26,13 @@ export function groupByAddress(urls: readonly MemberUrl[]): MemberUrl[][] {
  * Checks that all addresses are free, by listening on all of them at once for a moment. So the start fails before
  * anything is written to disk. Socket files that a killed process left behind are removed.
  *
+ * @param standIn returns the URL to listen at in the place of a configured one, or undefined to skip it.
  * @throws an error of one line that names the flag.
  */
-export async function checkAddresses(config: ServerConfig): Promise<void> {
+export async function checkAddresses(
+  config: ServerConfig,
+  standIn: (url: MemberUrl) => MemberUrl | undefined = (url) => url,
+): Promise<void> {
   const groups = [
     ["--listen-peer-urls", config.listenPeerUrls],
     ["--listen-client-urls", config.listenClientUrls],
@@ -39,7 +43,8 @@ export async function checkAddresses(config: ServerConfig): Promise<void> {
   try {
     for (const [flag, urls] of groups) {
       for (const [url] of groupByAddress(urls)) {
-        if (url !== undefined && (isLocalSocket(url) || url.port !== 0)) probes.push(await listen(flag, url));
+        const probed = url !== undefined && (isLocalSocket(url) || url.port !== 0) ? standIn(url) : undefined;
+        if (probed !== undefined) probes.push(await listen(flag, probed));
       }
     }
   } finally {

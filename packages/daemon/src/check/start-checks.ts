@@ -1,0 +1,185 @@
+/** The steps of a start that can fail because of a setting. Here they change nothing, and work next to the running member. */
+import { deadlinesFor, errorText, type Logger, newScheduler, silentLogger } from "@quorate/base";
+import { goErrorText, isSelfSigned, type MemberUrl, type ServerConfig, type TlsConfig } from "@quorate/config";
+import {
+  checkDirectory,
+  checkOwner,
+  loggedMemberId,
+  missingVolume,
+  pathsOf,
+  storedMember,
+  toBootError,
+} from "@quorate/datadir";
+import { checkAttributes, checkDescription, hasMemberFiles, lockedOutText, probeCluster } from "@quorate/machine";
+import type { MemberOptions, StartMode } from "@quorate/member";
+import { checkWritable, logDescriptorOf, NodeClock, NodeDisk } from "@quorate/platform";
+import { isSameFolder, otherProcesses, ownerOf, tcpListeners } from "@quorate/platform/other-processes";
+import {
+  checkAddresses,
+  checkRequiredAuth,
+  createPeerQueries,
+  isLocalSocket,
+  localAddress,
+  memberOptions,
+  openTlsPolicies,
+  openTokens,
+  type TlsPolicies,
+} from "@quorate/server";
+import { seedUrlsOf } from "../seed-urls.ts";
+import { openKeyPolicies } from "../start/key-policies.ts";
+import { peersPortOf } from "../start/quorate-start.ts";
+import { awaitedMountOf } from "../volumes.ts";
+import { findRunningMember, type RunningMember } from "./running-member.ts";
+
+/** What a service manager adds to the settings. */
+export interface ServiceFacts {
+  /** The process that it runs now, or 0. */
+  readonly pid: number;
+  /** The member gets the right to listen at ports below 1024. */
+  readonly mayUseLowPorts: boolean;
+  /** Tells whether it creates this path before the start, or gives it to the user of the member. */
+  prepares(path: string): boolean;
+}
+
+export interface CheckedStart {
+  readonly config: ServerConfig;
+  /** Why `quorate start` could only wait for its address or for a volume. */
+  readonly obstacle: string | undefined;
+  readonly authVariable: string | undefined;
+  readonly service: ServiceFacts;
+}
+
+const firstFreePort = 1024;
+const disk = new NodeDisk();
+const clock = new NodeClock();
+
+function checkPath(flag: string, path: string, createsParents: boolean): void {
+  try {
+    checkWritable(path, createsParents);
+  } catch (cause) {
+    const { path: failed = path } = cause as NodeJS.ErrnoException;
+    throw new Error(`${flag} ${path}: cannot write to ${failed}: ${goErrorText(cause)}`, { cause });
+  }
+}
+
+function checkLogs({ config: { log }, service }: CheckedStart): void {
+  const targets = [
+    ...log.outputs.map((path) => ["--log-outputs", path] as const),
+    ["--audit-log", log.auditLog] as const,
+  ];
+  for (const [flag, path] of targets) {
+    if (path === "" || logDescriptorOf(path) !== undefined || service.prepares(path)) continue;
+    checkPath(flag, path, false);
+    if (disk.info(path)?.kind === "directory") throw new Error(`${flag} ${path}: is a directory`);
+  }
+}
+
+/** A start by hand, as root, leaves files that the user of the unit cannot open. */
+function checkPermissions(options: MemberOptions, { prepares }: ServiceFacts): void {
+  const { walDir, snapDir, databasePath } = pathsOf(options);
+  const walFlag = options.walDir === undefined ? "--data-dir" : "--wal-dir";
+  for (const path of [options.dataDir, snapDir, databasePath]) if (!prepares(path)) checkPath("--data-dir", path, true);
+  if (prepares(walDir)) return;
+  checkPath(walFlag, walDir, true);
+  for (const name of disk.info(walDir) === undefined ? [] : disk.list(walDir))
+    if (name.endsWith(".wal")) checkPath(walFlag, `${walDir}/${name}`, true);
+}
+
+/** Returns the peer URLs of the other members that the directory names. */
+async function checkData({ config, authVariable, service }: CheckedStart, logger: Logger): Promise<readonly string[]> {
+  if (service.prepares(config.dataDir) && ownerOf(config.dataDir) !== undefined) {
+    logger.log("warn", "the data directory was not checked, because the unit changes its owner at the next start");
+    return [];
+  }
+  const options = memberOptions(config, disk);
+  checkAttributes(options);
+  checkPermissions(options, service);
+  const unmounted = missingVolume(options, disk);
+  if (unmounted !== undefined) throw new Error(unmounted);
+  if (!checkDirectory(options, disk)) {
+    checkRequiredAuth(authVariable, false);
+    const hasList = config.peers === "" && config.discovery.srv === "" && config.discovery.endpoints.length === 0;
+    if (hasList && !config.rejoin && config.initialClusterState === "new")
+      await checkDescription(options, createPeerQueries(newScheduler(clock), silentLogger, {}));
+    logger.log("warn", "the data directory is empty, so this machine starts as a new member");
+    return [];
+  }
+  const [id, stored] = [await loggedMemberId(options, disk), await storedMember(options, { disk, clock })];
+  if (id === undefined || stored === undefined) return [];
+  const hasOthers = config.peers !== "" || options.initialCluster.size !== 1 || stored.otherUrls.length > 0;
+  checkOwner(options, { ...stored, id }, hasOthers);
+  return stored.otherUrls;
+}
+
+/** Listens at each address for a moment. At the address of the running member, it takes any free port. */
+async function checkPorts({ config, service }: CheckedStart, running: RunningMember, logger: Logger): Promise<void> {
+  const standIn = (url: MemberUrl): MemberUrl | undefined => {
+    // A test would create the socket file.
+    if (isLocalSocket(url)) return undefined;
+    const holder = running.holderOf(url);
+    if (holder === "unknown")
+      logger.log("warn", "cannot see whether the member or another process has this port", { url: url.text });
+    return holder !== "other" || (service.mayUseLowPorts && url.port < firstFreePort) ? { ...url, port: 0 } : url;
+  };
+  await checkAddresses(config, standIn);
+}
+
+/** Self-signed certificates are left out, because the start would create their files. */
+function openTls(config: ServerConfig, logger: Logger): Promise<TlsPolicies> {
+  if (config.clusterKey !== "") return openKeyPolicies(config, logger);
+  const onlyFiles = (tls: TlsConfig): TlsConfig => ({ ...tls, autoTls: false });
+  return openTlsPolicies(
+    { ...config, peerTls: onlyFiles(config.peerTls), clientTls: onlyFiles(config.clientTls) },
+    logger,
+  );
+}
+
+async function checkPeers(config: ServerConfig, tls: TlsPolicies, storedUrls: readonly string[]): Promise<void> {
+  if (isSelfSigned(config.peerTls)) return;
+  const dial = { tls: tls.peer, localAddress: localAddress(config) };
+  const ports = { clock, peerRpc: createPeerQueries(newScheduler(clock), silentLogger, dial) };
+  const mode: StartMode =
+    config.peers === "" ? { kind: "flags" } : { kind: "start", peers: peersPortOf(config, ports) };
+  const finding = await probeCluster(ports, deadlinesFor({ electionMs: config.electionTimeoutMs }), {
+    seedPeers: await seedUrlsOf(config, storedUrls.length > 0, mode),
+    storedUrls,
+    ownUrls: config.initialAdvertisePeerUrls.map(({ text }) => text),
+  });
+  if (finding.kind === "locked-out") throw new Error(lockedOutText(finding.refusals));
+}
+
+/** Logs an error for each step that fails, and goes on with the others. */
+export async function checkStart(start: CheckedStart, logger: Logger): Promise<void> {
+  const { config, service } = start;
+  const report = (title: string, error: string | undefined): void => {
+    if (error !== undefined) logger.log("error", title, { error });
+  };
+  async function attempt<T>(title: string, step: () => T | Promise<T>): Promise<T | undefined> {
+    try {
+      return await step();
+    } catch (error) {
+      report(title, errorText(toBootError({ dataDir: config.dataDir }, error)));
+      return undefined;
+    }
+  }
+  const running = findRunningMember(config, {
+    listeners: tcpListeners(),
+    processes: otherProcesses(),
+    unitPid: service.pid,
+    ownerUid: hasMemberFiles(disk, config.dataDir) ? ownerOf(`${config.dataDir}/member`) : undefined,
+    isSameFolder,
+  });
+  report("the member would start without its data", running.problem);
+  report("the machine would only wait", awaitedMountOf(config) ?? start.obstacle);
+  const storedUrls =
+    running.problem === undefined ? await attempt("cannot use the data directory", () => checkData(start, logger)) : [];
+  await attempt("cannot write the log", () => checkLogs(start));
+  await attempt("cannot listen", () => checkPorts(start, running, logger));
+  report(
+    "nobody could log in at this member",
+    await openTokens(config, clock).then((one) => (one instanceof Error ? one.message : undefined)),
+  );
+  const tls = await attempt("cannot use the TLS settings", () => openTls(config, logger));
+  if (tls !== undefined && storedUrls !== undefined)
+    await attempt("this machine cannot call the others", () => checkPeers(config, tls, storedUrls));
+}
