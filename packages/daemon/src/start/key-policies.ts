@@ -29,6 +29,7 @@ function hostsOf(config: ServerConfig): string[] {
 
 function keyErrorText(file: string, error: unknown): string {
   const system = error instanceof Error ? (error.cause as NodeJS.ErrnoException | undefined) : undefined;
+  if (system?.code === "EACCES") return `cannot read ${file}: permission denied; make the user of the member its owner`;
   if (system?.code !== "ENOENT") return errorText(error);
   const create = shellCommand("quorateutl", "cluster-key", "new", file);
   return `${file} does not exist; copy the key of the cluster there, or create one for a new cluster with \`${create}\``;
