@@ -96,17 +96,20 @@ describe("the report of a start", long, () => {
   }
 
   test.for(["quorate", "etcd-3.6"])(
-    "a machine that a cluster of %s does not admit reports no start until it serves",
+    "a machine that joins a cluster of %s reports no start until it serves",
     async (program, { skip }) => {
       if (program !== "quorate" && realBinary(program) === undefined) skip();
       const [m1] = (await ServerCluster.start(scopeOfTest(), { program, members: 1 })).members;
       const machine = await newMachine("m2");
       const process = machine.start("http", `--peers=${m1.peerUrl}`, "--insecure");
       await process.waitForOutput(/the start is complete when this member serves/);
-      await process.waitForOutput(/waits for its cluster/);
-      expect(machine.hasStarted()).toBe(false);
-      const add = ["--endpoints", m1.clientUrl, "member", "add", "m2", `--peer-urls=http://${machine.peer}`];
-      expect(await runProgram(ownBinary("quoratectl"), add)).toMatchObject({ code: 0 });
+      // etcd admits no machine by itself.
+      if (program !== "quorate") {
+        await process.waitForOutput(/waits for its cluster/);
+        expect(machine.hasStarted()).toBe(false);
+        const add = ["--endpoints", m1.clientUrl, "member", "add", "m2", `--peer-urls=http://${machine.peer}`];
+        expect(await runProgram(ownBinary("quoratectl"), add)).toMatchObject({ code: 0 });
+      }
       await waitFor("the report", machine.hasStarted, { timeoutMs: 60_000, intervalMs: 5 });
       expect((await fetch(`http://${machine.client}/readyz`)).status).toBe(200);
     },

@@ -47,7 +47,7 @@ export const lockedOutText = (refusals: readonly string[]): string =>
   "give it the cluster key of the other members, or certificates that they accept";
 
 /** Tells whether a cluster has a quorum, or has enough running voters to elect a leader. */
-export function showsQuorum(reports: readonly ReportFromUrl[]): boolean {
+export function canReachQuorum(reports: readonly ReportFromUrl[]): boolean {
   const [members, ofEtcd] = [ofKind(reports, "member"), ofKind(reports, "etcd")];
   const canVote = ({ id, peerUrls }: RemoteMember): boolean =>
     members.some(({ handshake }) => handshake.id === id && handshake.fence === undefined) ||
@@ -71,7 +71,8 @@ export function judgeProbe(target: ProbeTarget, all: readonly ReportFromUrl[]): 
   const reports = all.filter((one) => !isSelf(one));
   // A stored address may have passed to a member of another cluster.
   const meant = new Set([member?.clusterId, ...clusterIdsIn(reports.filter((one) => isAtOneOf(one, seedPeers)))]);
-  if (showsQuorum(reports.filter((one) => clusterIdsIn([one]).some((id) => meant.has(id))))) return { kind: "quorum" };
+  if (canReachQuorum(reports.filter((one) => clusterIdsIn([one]).some((id) => meant.has(id)))))
+    return { kind: "quorum" };
   // The list of seed peers may be out of date, so the disk outranks it.
   const expected = storedUrls.length > 0 ? storedUrls : seedPeers;
   const refusals = ofKind(reports, "silent")

@@ -33,7 +33,7 @@ import {
 } from "@quorate/member";
 import { withoutNeighbours } from "./belonging.ts";
 import { findOutdatedKey, type OutdatedKey } from "./cluster-key-check.ts";
-import { showsQuorum } from "./cluster-probe.ts";
+import { canReachQuorum } from "./cluster-probe.ts";
 
 /** The facts of a machine whose directory runs no member. */
 export interface PeersFacts {
@@ -91,7 +91,7 @@ const awaiting = (need: WaitReason): PeersAction => ({ kind: "wait-for-peers", n
 
 /** A wiped leader starts while the others still elect a new one. The advice for a lost quorum would do harm then. */
 const withoutLeader = (rounds: number, reports: readonly ReportFromUrl[]): WaitReason => ({
-  kind: rounds < slowRoundsMax || showsQuorum(reports) ? "election" : "quorum",
+  kind: rounds < slowRoundsMax || canReachQuorum(reports) ? "election" : "quorum",
 });
 
 function isDecided(reservation: Reservation, reports: readonly ReportFromUrl[]): boolean {

@@ -1,7 +1,7 @@
 /** The command `quorate check`. */
 import { escapeControls, type Logger } from "@quorate/base";
 import { serverFlags, ValueError } from "@quorate/config";
-import { checkSettings, TerminalLog } from "@quorate/daemon/check";
+import { checkMemberSettings, TerminalLog } from "@quorate/daemon/check";
 import { withWholePeers } from "@quorate/daemon/start";
 import { ZapLogger } from "@quorate/platform";
 import { printHelp } from "../help-output.ts";
@@ -67,7 +67,10 @@ export async function runCheck(args: readonly string[]): Promise<number> {
     processStreams.out(`Checking ${escapeControls(title)}.\n`);
     const isStart = rest[0] === "start";
     const request = { args: withWholePeers(rest.slice(isStart ? 1 : 0)), variables, isStart, service };
-    const command = await checkSettings({ ...request, onSettings: (config) => terminal.showSettings(config) }, logger);
+    const command = await checkMemberSettings(
+      { ...request, onSettings: (config) => terminal.showSettings(config) },
+      logger,
+    );
     if (command?.kind === "version") return refuseUsage("--version", "--version starts no member");
     const invalid = command?.kind === "refused" ? command.problems.find(({ stage }) => stage === "usage") : undefined;
     if (invalid !== undefined) return refuseUsage(invalid.flag, invalid.message);

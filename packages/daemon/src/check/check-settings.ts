@@ -4,7 +4,7 @@ import { type ServerCommand, type ServerConfig, withoutStart } from "@quorate/co
 import { authVariableIn } from "@quorate/server";
 import { type ReadCommand, readerOf } from "../launcher.ts";
 import { chooseSettings } from "../start/machine-settings.ts";
-import { checkStart, type ServiceFacts } from "./start-checks.ts";
+import { rehearseStart, type ServiceFacts } from "./start-checks.ts";
 
 export interface CheckRequest {
   readonly args: readonly string[];
@@ -26,7 +26,7 @@ function hasSeedPeers(read: ReadCommand): boolean {
 }
 
 /** Logs an error for each problem. @returns the command, whose problems of usage the caller must report. */
-export async function checkSettings(request: CheckRequest, logger: Logger): Promise<ServerCommand | undefined> {
+export async function checkMemberSettings(request: CheckRequest, logger: Logger): Promise<ServerCommand | undefined> {
   const { args, variables, service } = request;
   const read = await readerOf(args, variables);
   const chosen =
@@ -43,7 +43,7 @@ export async function checkSettings(request: CheckRequest, logger: Logger): Prom
     logger.log(isMisspelt === true ? "error" : level, message, fields);
   if (command.kind === "serve") {
     const start = { config: command.config, obstacle: settings?.watcher.obstacle, service };
-    await checkStart({ ...start, authVariable: authVariableIn(variables) }, logger);
+    await rehearseStart({ ...start, authVariable: authVariableIn(variables) }, logger);
   } else {
     for (const { stage, flag, message } of command.problems)
       if (stage !== "usage") logger.log("error", "a setting is wrong", { flag, error: message });

@@ -38,7 +38,7 @@ export interface ServiceFacts {
   /** The member gets the right to listen at ports below 1024. */
   readonly mayUseLowPorts: boolean;
   /** Tells whether it creates this path before the start, or gives it to the user of the member. */
-  prepares(path: string): boolean;
+  readonly prepares: (path: string) => boolean;
 }
 
 export interface CheckedStart {
@@ -149,7 +149,7 @@ async function checkPeers(config: ServerConfig, tls: TlsPolicies, storedUrls: re
 }
 
 /** Logs an error for each step that fails, and goes on with the others. */
-export async function checkStart(start: CheckedStart, logger: Logger): Promise<void> {
+export async function rehearseStart(start: CheckedStart, logger: Logger): Promise<void> {
   const { config, service } = start;
   const report = (title: string, error: string | undefined): void => {
     if (error !== undefined) logger.log("error", title, { error });
