@@ -133,7 +133,12 @@ describe("member status", { timeout: 120_000 }, () => {
   test.skipIf(realBinary("etcdctl-3.6") === undefined)(
     "a member that is not ready reports its status, and takes no writes away from etcdctl",
     async () => {
-      const cluster = await startInZones("a");
+      // After a few election timeouts, a member that only lacks its vote becomes ready.
+      const cluster = await ServerCluster.start(scope, {
+        program: "quorate",
+        members: 1,
+        flags: ["--election-timeout=8000"],
+      });
       const pending = await cluster.join();
       const wrongUrl = `http://127.0.0.1:${await freePort()}`;
       const [first] = cluster.members as Three;
@@ -144,7 +149,7 @@ describe("member status", { timeout: 120_000 }, () => {
       pending.start();
       const { members } = await statusWith([pending.clientUrl], { m1: "healthy", m2: "healthy" });
       expect(members.find(({ name }) => name === "m2")?.role).toBe("pending-voter");
-      expect(await textAt(pending.clientUrl)).toContain(`listen there: \`quoratectl --endpoints ${first.clientUrl} `);
+      expect(await textAt(pending.clientUrl)).toContain(`remove m2: \`quoratectl --endpoints ${first.clientUrl} `);
       expect((await fetch(`${pending.clientUrl}/readyz`)).status).toBe(503);
       const endpoints = [pending.clientUrl, first.clientUrl];
       for (let i = 0; i < 8; i++) await ctlOk(["put", "k", "v"], { program: "etcdctl-3.6", endpoints });
