@@ -138,7 +138,8 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
     await rpc.run("systemctl start quorate");
     await expect.poll(status, patient).toContain("NO QUORUM");
     await rpc.run(`echo yes | ${blocksOf("disaster-recovery.md", "A lost quorum")[0]}quoratectl put only-new y`);
-    await rpc.onEach("systemctl start quorate", ["m2", "m3"]);
+    // The machines boot. Their starts are not complete before the choice, because they do not serve.
+    await rpc.onEach("systemctl start --no-block quorate", ["m2", "m3"]);
     const findings = async (): Promise<string> => (await rpc.attempt("quoratectl doctor")).stdout;
     await expect.poll(findings, patient).toContain("(choice-waits)");
 

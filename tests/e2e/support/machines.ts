@@ -134,7 +134,7 @@ export class Machines {
   /** Runs a block on a machine, as a user would. Each command must succeed. Returns the output. */
   async run(block: string, name = "m1"): Promise<string> {
     let output = "";
-    for (const [i, part] of block.split(/^systemctl (\w+) quorate\b.*$/m).entries()) {
+    for (const [i, part] of block.split(/^systemctl (\w+(?: --no-block)?) quorate\b.*$/m).entries()) {
       if (i % 2 === 1) await this.#systemctl(part, name);
       else if (part.trim() !== "") {
         const { code, stdout, stderr } = await this.attempt(part, name).catch((error: unknown) => ({
@@ -191,7 +191,8 @@ export class Machines {
     return process;
   }
 
-  async #systemctl(verb: string, name: string): Promise<void> {
+  async #systemctl(words: string, name: string): Promise<void> {
+    const [verb, noBlock] = words.split(" ");
     expect(["start", "stop", "restart"]).toContain(verb);
     const last = this.#processes.get(name);
     if (verb !== "start") await last?.stop();
@@ -205,8 +206,9 @@ export class Machines {
     const started = join(this.#scope.dir("run"), "started");
     const process = this.#scope.spawn({ name, command, args, env: { ...env, QUORATE_STARTED_FILE: started } });
     this.#processes.set(name, process);
+    if (noBlock !== undefined || this.programs.has(name)) return;
     // The unit returns only then, so no later step of a runbook may be needed for it.
-    const isOver = (): boolean => this.programs.has(name) || existsSync(started) || process.exit !== undefined;
+    const isOver = (): boolean => existsSync(started) || process.exit !== undefined;
     await waitFor(`the start of ${name}`, isOver, { timeoutMs: 90_000 }).catch((error: unknown) => {
       throw new Error(`${String(error)}\n${this.#logs()}`, { cause: error });
     });
