@@ -7,6 +7,7 @@ import { type Timeline, pathOf, snapshotsOf } from "./format/names.ts";
 import { retainedTimelines, retainedText } from "./restore/retained.ts";
 import { checkSnapshots } from "./restore/verify.ts";
 import { routeTo, spansOf } from "./restore/coverage.ts";
+import { withJumps } from "./restore/jumps.ts";
 import { chooseTimeline } from "./restore/point.ts";
 import { timelinesOf, segmentsOf, wordsOf } from "./testing/segments.ts";
 
@@ -236,4 +237,18 @@ test.each([
   const choose = (): number => chooseTimeline(timelinesOf("s1 2-9 | s5@20 6-7@30"), request).number;
   if (typeof expected === "string") expect(choose).toThrow(expected);
   else expect(choose()).toBe(expected);
+});
+
+test.each([
+  ["s5 s100<6 raised-100", "jumped 6-99"],
+  ["s5 s101<6 raised-100", "jumped 6-100"],
+  ["s5 s104<6 raised-100", "jumped 6-100, unrecorded 101-103"],
+  ["s5 s100<6", "unrecorded 6-99"],
+  ["s5 s100<6 jumped-100", "unrecorded 6-99"],
+  ["s5 s100<6 s200<101 raised-100", "jumped 6-99, unrecorded 101-199"],
+  ["s5 s100<8 raised-100", "missing 6-99"],
+])("next to the restorable spans, the timeline %s is listed with %s", (words, listed) => {
+  const [{ segments, notes }] = timelinesOf(words);
+  const others = withJumps(spansOf(segments), notes).filter(({ state }) => state !== "restorable");
+  expect(others.map(({ state, first, last }) => `${state} ${first}-${last}`).join(", ")).toBe(listed);
 });

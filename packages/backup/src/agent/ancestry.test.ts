@@ -6,10 +6,13 @@ import { revisionKey } from "@quorate/mvcc";
 import { expect, test } from "vitest";
 import { keyBucket, markAt, databaseTail } from "../format/database.ts";
 import { encodeChanges } from "../format/events.ts";
-import { type Ancestry, ancestryByMarks, ancestryByRows, ancestryByStates } from "./ancestry.ts";
+import { type Ancestry, ancestryByMarks, ancestryByRows, ancestryByStates, explainingJump } from "./ancestry.ts";
 import { extendSample, noSample, sampleOf } from "./row-sample.ts";
 
-/** From revision 2 on, `a` puts that key, and `-a` deletes it. `|` compacts, and `^` is the jump of a recovery. */
+/**
+ * From revision 2 on, `a` puts that key, and `-a` deletes it. `|` compacts. `^` is the jump of a recovery, and `~` is one
+ * that has not compacted yet.
+ */
 async function databaseOf(words: string): Promise<Backend> {
   const limits = { pageCacheBytesMax: 65_536, batchIntervalMs: 100, batchLimit: 1000, growBytes: 0 };
   const database = await Backend.open(new MemoryDisk(), "/db", {
@@ -24,7 +27,8 @@ async function databaseOf(words: string): Promise<Backend> {
   const dead: Uint8Array[] = [];
   let revision = 1;
   for (const word of words.split(" ")) {
-    if (word === "^") batch.put(keyBucket, revisionKey((revision += 1000), 0, false), new Uint8Array());
+    if (word === "^" || word === "~") batch.put(keyBucket, revisionKey((revision += 1000), 0, false), new Uint8Array());
+    if (word === "~") continue;
     if (word === "^" || word === "|") {
       for (const key of dead.splice(0)) batch.delete(keyBucket, key);
       batch.put(meta, Buffer.from("scheduledCompactRev"), revisionKey(revision, 0, false));
@@ -149,3 +153,23 @@ test("two jumps without a write between them count as one", async () => {
   const [cluster, backup] = [await databaseOf("a b ^ ^ c"), await databaseOf("a b")];
   expect(ancestryByRows(cluster, backup, 3)).toMatchObject({ hasDiverged: false, jumpedTo: 2003 });
 });
+
+test.each([
+  ["a b ^", 1003],
+  ["a b ^ c c", 1003],
+  ["a b c ^", 1004],
+  ["a b a c ^ c", 1005],
+  ["a b ^ c ^", 2004],
+  ["a b c ~ c c", 1004],
+  ["a b c c ~", undefined],
+  ["a b c", undefined],
+  ["a b c c ^", undefined],
+  ["a b -a c ^", undefined],
+  ["a b ^ c c ^", undefined],
+  ["a b ^ c c |", undefined],
+])(
+  "with a b in the backup and %s in the cluster, the jump that explains all missing rows is %s",
+  async (live, jump) => {
+    expect(explainingJump(await databaseOf(live), 3)).toBe(jump);
+  },
+);

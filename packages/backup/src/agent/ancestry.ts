@@ -9,6 +9,8 @@ import { compactedAt, keyBucket, markAt } from "../format/database.ts";
 import { noMark, type Tail } from "../format/names.ts";
 import { noSample, rowPositionOf, type RowSample, rowChecksum } from "./row-sample.ts";
 
+const newestKeysMax = 100_000;
+
 export interface Ancestry {
   /** The highest revision that both are known to have. 1 if there is none. */
   readonly shared: number;
@@ -34,6 +36,34 @@ function findJump({ batch }: Backend, last: number): { before: number; to: numbe
     else break;
   }
   return to === undefined ? undefined : { before, to };
+}
+
+/**
+ * Returns the last jump after `last`, if jumps explain all revisions after `last` that have no row.
+ *
+ * Suppose that m1 loses its quorum with a write in its log. A recovery commits that write and jumps, so no watch gets
+ * it. But its row is in the snapshot, and so nothing is missing.
+ */
+export function explainingJump({ batch }: Backend, last: number): number | undefined {
+  const cursor = batch.cursor(keyBucket);
+  let previous = last;
+  let jump: number | undefined;
+  // The compaction of a jump may still be running. So a row that it will remove is missing too.
+  const keys = new Set<string>();
+  let mayLoseRow = false;
+  for (let has = cursor.seek(revisionBound(last + 1)); has; has = cursor.next()) {
+    const revision = mainOf(cursor.key);
+    const isJump = cursor.value.length === 0;
+    if (isJump ? mayLoseRow : revision > previous + 1) return undefined;
+    previous = revision;
+    if (isJump) jump = revision;
+    else if (!mayLoseRow) {
+      const key = textOfBytes(decodeKeyValue(cursor.value).key);
+      mayLoseRow = keys.has(key) || keys.size >= newestKeysMax;
+      keys.add(key);
+    }
+  }
+  return jump;
 }
 
 /** Returns the revisions of the oldest row, of the last one that fits the sample, and of the first one that contradicts it. */
@@ -96,8 +126,6 @@ function compareRows(snapshot: Backend, backup: Backend, last: number): { shared
   }
   return { shared, differs: false };
 }
-
-const newestKeysMax = 100_000;
 
 /** Undefined for a deleted key. */
 type Version = { readonly createRevision: number; readonly version: number } | undefined;

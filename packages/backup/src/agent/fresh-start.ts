@@ -3,13 +3,14 @@ import { DiskError } from "@quorate/base";
 import { ClientError, Status } from "@quorate/client";
 import { type ClusterHead, readHead } from "@quorate/keys";
 import { UnrestorableError } from "../errors.ts";
-import { withDatabase } from "../format/database.ts";
-import type { Timeline } from "../format/names.ts";
+import { compactedAt, withDatabase } from "../format/database.ts";
+import type { Tail, Timeline } from "../format/names.ts";
 import { rebuild } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
-import { type Ancestry, ancestryByMarks, ancestryByStates, type BackupAt } from "./ancestry.ts";
+import { type Ancestry, ancestryByMarks, ancestryByStates, type BackupAt, explainingJump } from "./ancestry.ts";
 import type { RecordingStart } from "./recording.ts";
+import { jumpMark } from "./revisions.ts";
 import { readSample } from "./row-sample.ts";
 import { type SnapshotDestination, saveSnapshot } from "./snapshots.ts";
 
@@ -48,17 +49,33 @@ async function findAncestry(context: AgentContext, outline: Timeline, path: stri
   });
 }
 
+/** What has become of the revisions between the end of the target and a snapshot that continues its timeline. */
+type Interval =
+  | { readonly kind: "readable"; readonly after: Tail }
+  | { readonly kind: "jumped"; readonly to: number }
+  | { readonly kind: "lost" };
+
+function intervalAfter(tail: Tail | undefined, { wasFollowing }: FreshStart, path: string): Promise<Interval> {
+  return withDatabase(path, "read", (snapshot): Interval => {
+    // No watch repeats the revision of a jump, so only this snapshot has shown that the timeline goes on from there.
+    if (tail?.mark === jumpMark && !wasFollowing && compactedAt(snapshot) <= tail.last)
+      return { kind: "readable", after: tail };
+    const to = explainingJump(snapshot, tail?.last ?? 1);
+    return to === undefined ? { kind: "lost" } : { kind: "jumped", to };
+  });
+}
+
 export async function startWithSnapshot(context: AgentContext, start: FreshStart): Promise<RecordingStart> {
   const { client, target, signal, logger, metrics } = context;
   const { head, newest, next } = start;
-  let hasOnlyJumped = false;
+  let interval = undefined as Interval | undefined;
   const chooseDestination = async (revision: number, path: string): Promise<SnapshotDestination> => {
     if (revision < head.revision || (await readHead(client, signal)).clusterId !== head.clusterId)
       throw new ClientError(Status.unavailable, "the snapshot has come from a member that is not current", "");
     if (newest !== undefined) {
       const ancestry = await findAncestry(context, newest, path);
-      hasOnlyJumped = ancestry.jumpedTo !== undefined;
       if (start.mayContinue && !ancestry.hasDiverged && (ancestry.isRelated || start.wasFollowing)) {
+        interval = await intervalAfter(newest.segments.at(-1), start, path);
         const lostFrom = (newest.segments.at(-1)?.last ?? 0) + 1;
         return { timeline: newest.name, lostFrom, reason: "the cluster has not sent the last shipped revision" };
       }
@@ -72,16 +89,18 @@ export async function startWithSnapshot(context: AgentContext, start: FreshStart
   // A target that takes no writes must not cost a member a snapshot.
   await target.begin(newest?.name ?? next);
   const base = await saveSnapshot(context, chooseDestination);
-  if (base.timeline !== next && hasOnlyJumped) {
+  if (interval?.kind === "jumped") {
+    await target.writeNote(base.timeline, { kind: "raised", value: interval.to });
     logger.log("info", "the cluster has raised its revision, and has all writes of the backup", {
       revision: base.last,
     });
-  } else if (base.timeline !== next && base.last > base.lostFrom) {
+  } else if (interval?.kind === "lost" && base.last > base.lostFrom) {
     metrics.holes_total += 1;
     logger.log("warn", "a compaction or a stalled watch has left a gap in the backup", {
       first: base.lostFrom,
       last: base.last - 1,
     });
   }
-  return { clusterId: head.clusterId, timeline: base.timeline, tail: base, base };
+  const tail = interval?.kind === "readable" ? interval.after : base;
+  return { clusterId: head.clusterId, timeline: base.timeline, tail, base };
 }

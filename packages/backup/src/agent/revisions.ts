@@ -11,7 +11,7 @@ import type { Overlap } from "./decisions.ts";
 export type Revision = Pick<Recorded, "revision" | "changes">;
 
 /** The mark of the revision to which a restore or a recovery has jumped. No watch delivers its empty row. */
-const jumpMark = digestOf(encodeChanges([{ isDeletion: false, row: emptyBytes }]));
+export const jumpMark: string = digestOf(encodeChanges([{ isDeletion: false, row: emptyBytes }]));
 
 function toRevisions(events: readonly WatchEvent[]): Revision[] {
   const revisions: Revision[] = [];

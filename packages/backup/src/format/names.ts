@@ -57,11 +57,12 @@ export interface TimelineName {
 /**
  * - `parted`: the cluster has left this timeline. It still had the revisions up to `value`.
  * - `jumped`: after that, a recovery or a restore has raised the revision to `value`, without a write in between.
+ * - `raised`: within this timeline, a recovery or a restore has raised the revision to `value`. No write is missing there.
  * - `released`: an operator has agreed to that, when the timeline ended at the revision `value`.
  * - `overdue`: the snapshot with the time `value` needs a successor, and an agent has failed to save one.
  */
 export interface TimelineNote {
-  readonly kind: "parted" | "jumped" | "released" | "overdue";
+  readonly kind: "parted" | "jumped" | "raised" | "released" | "overdue";
   readonly value: number;
 }
 
@@ -69,7 +70,7 @@ export const noteName = (timeline: string, { kind, value }: TimelineNote): strin
 
 export const notesOf = (timeline: string, names: readonly string[]): TimelineNote[] =>
   names.flatMap((name) => {
-    const [, of, kind, value] = /^(.*)\.(parted|jumped|released|overdue)-(\d{1,16})$/.exec(name) ?? [];
+    const [, of, kind, value] = /^(.*)\.(parted|jumped|raised|released|overdue)-(\d{1,16})$/.exec(name) ?? [];
     return of === timeline ? [{ kind: kind as TimelineNote["kind"], value: Number(value) }] : [];
   });
 

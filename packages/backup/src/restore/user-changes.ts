@@ -13,6 +13,7 @@ import { type EventsSegment, type SnapshotSegment, snapshotsOf, type Timeline } 
 import type { BackupTarget } from "../target.ts";
 import type { LongTask } from "../work.ts";
 import { eventsAfter, type RevisionSpan, spansOf } from "./coverage.ts";
+import type { ListedSpan } from "./jumps.ts";
 import { readsMax, withSnapshot } from "./rebuild.ts";
 
 /** Revisions in a row for which the agent has got the same answer. */
@@ -63,11 +64,6 @@ export async function answersAfter(
       without.add(error.path);
     }
   }
-}
-
-/** `usersChanged`: a restore refuses these revisions, until the agent has saved another snapshot. */
-export interface ListedSpan extends Omit<RevisionSpan, "state"> {
-  readonly state: RevisionSpan["state"] | "usersChanged";
 }
 
 /** Like `spansOf`, but it also reads the events after the newest snapshot. @throws BackupError */

@@ -5,6 +5,7 @@ import type { BackupTarget } from "../target.ts";
 import type { LongTask } from "../work.ts";
 import { routeTo, spansOf } from "./coverage.ts";
 import { gapText, nearestText } from "./explain.ts";
+import { withJumps } from "./jumps.ts";
 import { identityAdvice, readsMax } from "./rebuild.ts";
 
 export interface Check {
@@ -33,7 +34,7 @@ const damageShownMax = 20;
 /** Reads every segment, and names the gaps. */
 export async function checkSegments(
   target: BackupTarget,
-  { name, segments }: Timeline,
+  { name, segments, notes }: Timeline,
   work: LongTask,
 ): Promise<Check[]> {
   const damaged = new Map<Segment, string>();
@@ -59,9 +60,14 @@ export async function checkSegments(
     const effect = lost === undefined ? "Other segments have its revisions." : nearestText(spans, lost);
     checks.push({ level: "error", text: `${problem}. ${effect}` });
   }
-  for (const gap of spansOf(segments).filter(({ state }) => state !== "restorable")) {
-    const level = gap.state === "missing" ? "error" : "warning";
-    checks.push({ level, text: `${gapText(name, gap)}. ${nearestText(spans, gap.first)}` });
+  for (const { state, ...span } of withJumps(spansOf(segments), notes)) {
+    if (state === "restorable" || state === "usersChanged") continue;
+    if (state === "jumped") {
+      add(true, `a recovery or a restore has skipped the revisions ${span.first} to ${span.last}, which is no gap`);
+      continue;
+    }
+    const text = `${gapText(name, { state, ...span })}. ${nearestText(spans, span.first)}`;
+    checks.push({ level: state === "missing" ? "error" : "warning", text });
   }
   return checks;
 }

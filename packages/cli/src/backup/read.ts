@@ -10,6 +10,7 @@ import {
   spansWithUsers,
   timeText,
   verifyTarget,
+  withJumps,
 } from "@quorate/backup";
 import { cleanSetting, escapeControls, typedVariableName } from "@quorate/base";
 import { NodeDisk } from "@quorate/platform";
@@ -23,6 +24,7 @@ import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
 const stateTexts: Readonly<Record<ListedSpan["state"], string>> = {
   restorable: "can be restored",
+  jumped: "no gap: skipped by a recovery or a restore",
   unrecorded: "GAP: compacted or skipped before an agent read it",
   missing: "GAP: a segment is missing",
   baseless: "GAP: its snapshot is missing",
@@ -53,7 +55,7 @@ export async function listBackup(c: Context): Promise<number> {
         warnings.push(`${text} ${error.advice ?? ""}`.trim());
         return spansOf(timeline.segments);
       });
-      spans.push(...listed.map((span) => spanJson(timeline.name, span)));
+      spans.push(...withJumps(listed, timeline.notes).map((span) => spanJson(timeline.name, span)));
     }
     for (const retained of retainedTimelines(timelines))
       warnings.push(`${retainedText(retained)}. ${retainedAdvice(target, retained)}`);
