@@ -66,7 +66,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} runs no member, and waits for its cluster. Its log and its /readyz say why"
+          summary: "{{ $labels.instance }} runs no member, and waits for its cluster. Read its log or its /readyz, which name the step"
       - alert: QuorateStandbyLags
         expr: max by (job, member) (quorate_standby_lag_seconds) > 60
         for: 5m
@@ -78,7 +78,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Disks, network or CPU of {{ $labels.job }} are too slow for --election-timeout"
+          summary: "Disks, network or CPU of {{ $labels.job }} are too slow for --election-timeout. Find the cause with docs/troubleshooting.md#the-leader-changes, and remove it or raise that timeout"
       - alert: QuorateDatabaseNearlyFull
         # The normal cycle of compact-near-quota turns at 80 %.
         expr: >-
@@ -102,7 +102,7 @@ groups:
         expr: quorate_disk_free_bytes < 64e6
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} stops when its files in {{ $labels.path }} must grow. See docs/troubleshooting.md"
+          summary: "{{ $labels.instance }} stops when its files in {{ $labels.path }} must grow. Free space there, or enlarge the disk. See docs/troubleshooting.md#a-disk-is-full"
       - alert: QuorateDiskNearlyFull
         expr: >-
           (quorate_disk_free_bytes < on (job, instance) group_left () (etcd_mvcc_db_total_size_in_bytes + 512 * 2^20))
@@ -110,12 +110,12 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.path }} on {{ $labels.instance }} will be full. See docs/troubleshooting.md"
+          summary: "The disk of {{ $labels.path }} on {{ $labels.instance }} will be full. Free space there, or enlarge the disk. See docs/troubleshooting.md#a-disk-is-full"
       - alert: QuorateDiskHangs
         expr: quorate_disk_stalled == 1
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} applies no entries, because its disk hangs. See docs/troubleshooting.md"
+          summary: "{{ $labels.instance }} applies no entries, because its disk hangs. Repair the disk, or replace the member. See docs/troubleshooting.md#a-disk-hangs"
       - alert: QuorateSlowDisk
         # A member that lacks CPU also measures long fsyncs.
         expr: >-
@@ -124,7 +124,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.instance }} is slow, and each write waits for it"
+          summary: "The disk of {{ $labels.instance }} is slow, and each write waits for it. Stop what else uses that disk, or move --wal-dir to an SSD. See docs/hardware.md#check-the-disk"
       - alert: QuorateMemberSlow
         expr: avg_over_time(quorate_member_slow[5m]) > 0.5
         for: 5m
@@ -162,7 +162,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of a client of {{ $labels.job }} expires in {{ $value | humanizeDuration }}. `quoratectl doctor` names its user"
+          summary: "The certificate of a client of {{ $labels.job }} expires in {{ $value | humanizeDuration }}. Issue a new one for the user that `quoratectl doctor` names"
       - alert: QuorateRevocationsDiffer
         expr: max by (job) (quorate_cluster_key_revocations_checksum) != min by (job) (quorate_cluster_key_revocations_checksum)
         for: 5m
@@ -197,4 +197,4 @@ groups:
         expr: increase(quorate_backup_holes_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "A compaction has overtaken the backup of {{ $labels.job }}. Let the cluster keep more old revisions"
+          summary: "The backup of {{ $labels.job }} lacks some old writes, which were compacted before the agent read them. Run quoratectl backup list to see the gap. Unless a recovery has caused it, let the cluster keep more old revisions"

@@ -53,6 +53,18 @@ test("each member of the StatefulSet has valid settings, and is in its initial c
   }
 });
 
+test("the text of each alert names a step, and each page and heading that it names exists", () => {
+  const { groups } = parseAllDocuments(read("alerts.yaml"))[0].toJS();
+  const step =
+    /\. (Check|Choose|Compact|Copy|Find|Free|Give|Issue|Raise|Read|Repair|Replace|Run|See|Spread|Stop) |prints the steps$/;
+  const summaries: string[] = groups.flatMap(({ rules }) => rules.map(({ annotations }) => annotations.summary));
+  expect(summaries.filter((summary) => !step.test(summary))).toEqual([]);
+  for (const [, page, anchor] of summaries.join(" ").matchAll(/(docs\/[\w-]+\.md)(?:#([\w-]+))?/g)) {
+    const text = readFileSync(join(repositoryRoot, page), "utf8").toLowerCase();
+    if (anchor !== undefined) expect(text).toContain(`## ${anchor.replaceAll("-", " ")}\n`);
+  }
+});
+
 /** What the alerts and the dashboard that etcd publishes need. */
 const ofEtcd = `etcd_disk_backend_commit_duration_seconds_bucket etcd_network_client_grpc_received_bytes_total
   etcd_network_client_grpc_sent_bytes_total etcd_network_peer_received_bytes_total etcd_network_peer_sent_bytes_total
