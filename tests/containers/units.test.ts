@@ -90,6 +90,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
   test.each([
     ["peers", "peers: 10.0.0.1\ninsecure: true\ndata-dir: /var/lib/quorate/m1", waits],
     ["peers, from Windows", "\uFEFFpeers : 10.0.0.1\r\ninsecure: true\r\ndata-dir: /var/lib/quorate/m1\r", waits],
+    ["peers, and CR line ends", "# m1\rpeers: 10.0.0.1\rinsecure: true\rdata-dir: /var/lib/quorate/m1\r", waits],
     ["peers, in JSON", '{"insecure": true, "peers": "10.0.0.1", "data-dir": "/var/lib/quorate/m1"}', waits],
     ["etcd's flags", "# peers: a\ninitial-cluster-token: my-peers:1\ndata-dir: /var/lib/quorate/m1", serves],
   ])("the member's unit chooses the start mode for a configuration file with %s", async (_, text, line) => {

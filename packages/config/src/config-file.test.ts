@@ -127,7 +127,7 @@ client-transport-security: {cert-file: f, key-file: f, trusted-ca-file: f, allow
 
   test("a configuration file with an error after a million carriage returns is refused before the test times out", () => {
     const f = `a: b${"\r".repeat(1_000_000)}c: d: e`;
-    expect(flagRefusal(["--config-file=f"], {}, { f })[0]).toMatch(/^f: line 1: Nested mappings/);
+    expect(flagRefusal(["--config-file=f"], {}, { f })[0]).toMatch(/^f: line 1000001: Nested mappings/);
   });
 
   test("a configuration file with a wrong merge key is refused with one line", () => {

@@ -126,8 +126,15 @@ describe("the configuration file", () => {
     },
   );
 
+  test.each(["\r", "\r\n", "\u0085", "\u2028"])(
+    "a configuration file with a comment and the line end %j is read",
+    (end) => {
+      const f = ["# m1", "name: a # its name", "data-dir: d", ""].join(end);
+      expect(config(fromFile, {}, { f })).toMatchObject({ name: "a", dataDir: "d" });
+    },
+  );
+
   test.each([
-    ["name: a\rdata-dir: d\r", "carriage return (CR) alone"],
     ["name:\u00a0a\ndata-dir: d\n", "no-break spaces"],
     ["```yaml\nname: a\n```\n", "code fence of Markdown"],
   ])("the error for the configuration file %j names the cause", (f, cause) => {

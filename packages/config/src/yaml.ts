@@ -10,9 +10,11 @@ import { type YamlMap, YamlError, type YamlValue, YamlWord } from "./yaml-value.
 const withoutTimes = (tags: Tags): Tags =>
   tags.filter((tag) => typeof tag === "string" || (tag.format !== "TIME" && !tag.tag.endsWith(":timestamp")));
 
+/** The line breaks of YAML 1.1. The library knows only LF and CRLF, so a comment would swallow the rest of a file. */
+const lineBreaks = /\r\n?|[\u0085\u2028\u2029]/g;
+
 /** Results of copying and saving that the library's messages do not name. */
 const hiddenCauses: readonly (readonly [RegExp, string])[] = [
-  [/\r(?!\n)/, "; lines of the file end with a carriage return (CR) alone; save it with LF or CRLF"],
   [/\u00a0/, "; the file has no-break spaces (U+00A0); replace them with spaces"],
   [/^```/m, "; the file has a code fence of Markdown; remove it"],
 ];
@@ -26,11 +28,11 @@ export function parseYaml(text: string): YamlValue {
     customTags: withoutTimes,
     intAsBigInt: true,
     uniqueKeys: false,
-    // The library needs quadratic time to quote a line with many carriage returns.
+    // An error must be one line, without a quotation from the file.
     prettyErrors: false,
     lineCounter,
   } as const;
-  const document = refusable(() => parseDocument(text, options));
+  const document = refusable(() => parseDocument(text.replaceAll(lineBreaks, "\n"), options));
   const [error] = document.errors;
   if (error !== undefined) {
     const cause = hiddenCauses.find(([pattern]) => pattern.test(text))?.[1] ?? "";
