@@ -184,7 +184,27 @@ describe.skipIf(realBinary("etcd-3.7") === undefined)("the JSON gateway", () => 
     expect(outcome[0]).toBe(status);
   });
 
-  test("only etcd executes a write with an unknown field", async () => {
+  test.each([
+    ["kv/put", { key: b64("filled"), "php-etcd-client": 1 }, 200],
+    ["auth/disable", { name: "root", password: "secret" }, 200],
+    ["kv/txn", { success: [{ Request: { RequestPut: { key: b64("k") } } }] }, 400],
+    ["kv/put", { keys: b64("k") }, 400],
+    ["kv/deleterange", { prefix: b64("k") }, 400],
+    ["auth/user/add", { names: "u", password: "p" }, 400],
+    ["auth/user/changepw", { names: "u", password: "p" }, 400],
+    ["auth/role/grant", { name: "r", perms: { key: b64("k") } }, 400],
+    ["auth/role/grant", { names: "r", perm: { key: b64("k") } }, 400],
+    ["auth/role/revoke", { roles: "r", key: b64("k") }, 400],
+    ["cluster/member/add", { peerUrls: ["http://a:1"] }, 400],
+    ["cluster/member/update", { id: 1, peerURLs: ["http://a:1"] }, 404],
+    ["election/proclaim", { leaders: { key: b64("k") } }, 500],
+  ])("%s with %j has the result of etcd, although a field is unknown", async (path, body, status) => {
+    const answers = await Promise.all(pair.sides.map((side) => post(side, path, JSON.stringify(body))));
+    const [theirs, ours] = answers.map(([code, text]) => [code, JSON.parse(text).message]);
+    expect([ours, ours[0]]).toEqual([theirs, status]);
+  });
+
+  test("only etcd executes a write with a misspelt field", async () => {
     const answers = await Promise.all(pair.sides.map((side) => post(side, "lease/grant", `{"ID":77,"ttl":600}`)));
     expect(answers.map(([status]) => status)).toEqual([200, 400]);
     expect(JSON.parse(answers[1][1]).message).toBe('unknown field "ttl"; the fields in its place are: TTL, ID');

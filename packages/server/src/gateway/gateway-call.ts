@@ -28,6 +28,7 @@ const sizeOf = (message: Uint8Array | readonly Uint8Array[]): number =>
 /** What all calls of the gateway share. The memory budgets are those of the gRPC server. */
 export interface GatewayParts extends ResponderParts {
   readonly messageBytesMax: number;
+  readonly txnOpsMax: number;
   readonly jsonLimits: JsonLimits;
   readonly server: GrpcServer;
   readonly clock: Clock;
@@ -171,14 +172,14 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
   #take(json: object): void {
     const { request, method } = this.#route;
     const message = requestFromJson(request, json);
-    if (method.changes !== undefined) refuseUnknownFields(request, json);
-    const { messageBytesMax, server } = this.#parts;
+    const { messageBytesMax, server, txnOpsMax } = this.#parts;
     if (message.length > messageBytesMax) {
       throw new JsonError(
         `grpc: received message larger than max (${message.length} vs. ${messageBytesMax})`,
         Status.resourceExhausted,
       );
     }
+    if (method.changes !== undefined) refuseUnknownFields({ schema: request, json, message }, txnOpsMax);
     if (this.isStream) {
       this.#parts.observer.streamReceived?.(this, message);
       return this.#onMessage?.(message);

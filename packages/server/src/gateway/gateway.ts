@@ -72,7 +72,16 @@ export class JsonGateway implements CallServer {
       client.dropUnread();
     });
     const jsonLimits = jsonLimitsOf(messageBytesMax, txnOpsMax);
-    this.#parts = { clock, observer, lane: scheduler.clients, messageBytesMax, jsonLimits, server, unreserved };
+    this.#parts = {
+      clock,
+      observer,
+      lane: scheduler.clients,
+      messageBytesMax,
+      txnOpsMax,
+      jsonLimits,
+      server,
+      unreserved,
+    };
     this.#commonNameRule = commonNameRule;
   }
 

@@ -8,6 +8,7 @@ export interface Field extends FieldSchema {
 
 /** A message, prepared for both directions. */
 export interface Schema {
+  readonly name: string;
   readonly byNumber: (Field | undefined)[];
   /** By the name in the definition, and by its form in camel case. */
   readonly byName: Map<string, Field>;
@@ -18,7 +19,7 @@ const schemas: Map<string, Schema> = new Map();
 export function schemaOf(name: string): Schema {
   const known = schemas.get(name);
   if (known !== undefined) return known;
-  const schema: Schema = { byNumber: [], byName: new Map() };
+  const schema: Schema = { name, byNumber: [], byName: new Map() };
   // A transaction contains itself.
   schemas.set(name, schema);
   for (const row of messageSchemas[name] ?? []) {

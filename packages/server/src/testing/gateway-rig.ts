@@ -55,7 +55,7 @@ export class ScriptedConnection implements HttpStream {
 export type Handled = UnaryCall & StreamCall;
 export type ScriptedRequest = Partial<HttpCall> & { readonly headers?: Record<string, string> };
 
-export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0] = {}) {
+export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0] = {}, txnOpsMax: number = 0) {
   const clock = new VirtualClock();
   const state = { commonNameRule: "ignored" as CommonNameRule, turns: 0 };
   // Each part of a long job takes a turn of its own.
@@ -74,7 +74,7 @@ export function setUpGateway(limits: ConstructorParameters<typeof GrpcServer>[0]
   const note = (...facts: unknown[]): void => void observed.push(facts);
   const scheduler = { ...newScheduler(clock), clients: lane as never };
   const grpc = new GrpcServer({ clock, scheduler, observer: { callStarted: note, callEnded: note }, ...limits });
-  const gateway = new JsonGateway(grpc, () => state.commonNameRule, 0);
+  const gateway = new JsonGateway(grpc, () => state.commonNameRule, txnOpsMax);
   /** The calls that have reached their handler, and what the handlers were told. */
   const calls = [] as Handled[];
   const events = [] as unknown[];
