@@ -187,6 +187,11 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The cluster may lack writes that the backup of {{ $labels.job }} has. Run quoratectl backup list"
+      - alert: QuorateBackupWillBeShortened
+        expr: quorate_backup_shortening_wait_seconds > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A shorter --keep deletes old history from the backup of {{ $labels.job }} in {{ $value | humanizeDuration }}. Run quoratectl backup list to see what will go, and correct the period if it is a mistake"
       - alert: QuorateBackupSnapshotsFail
         expr: quorate_backup_snapshot_overdue > 0
         for: 15m

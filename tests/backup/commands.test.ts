@@ -9,7 +9,7 @@ import type { Client } from "@quorate/client";
 import { applyPlan, lastDeletions, planUndo } from "@quorate/keys";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { clientOf } from "../e2e/support/operations.ts";
-import { freePort, repositoryRoot, Scope, ServerCluster, waitFor } from "../support/index.ts";
+import { freePort, pause, repositoryRoot, Scope, ServerCluster, waitFor } from "../support/index.ts";
 import { Operator, patient, put, revisionOf, runAgentHere } from "./support.ts";
 
 const shared = new Scope();
@@ -33,6 +33,8 @@ const filesOf = ({ target }: Operator, kind: string): string[] =>
 
 test.each([
   ["backup run TARGET --keep 14", 128, "such as 90m, 12h or 14d"],
+  ["backup run TARGET --accept-keep 1d", 128, "needs --keep"],
+  ["backup run TARGET --keep 1d --accept-keep yes", 128, "--accept-keep must be a period"],
   ["backup run TARGET --encrypt-to=", 128, "--encrypt-to is empty"],
   ["backup run TARGET --encrypt-to key.txt", 1, "not a public key"],
   ["backup run TARGET --interval 5m", 128, "from 1s to 1m"],
@@ -169,16 +171,25 @@ test("verify names a damaged segment, and a restarted agent replaces it, or save
   expect(spans).toMatchObject([{ lastRevision: good }, { state: "missing" }, { state: "restorable" }]);
 });
 
-test("--keep removes old segments and no other files, and the rest verifies", async () => {
+test("a shorter --keep waits, and with the printed flag removes old segments and no other files", async () => {
   const operator = new Operator(scope, endpoints);
   const first = operator.startAgent();
   await operator.shipped(client);
+  await pause(1000);
   await operator.shipped(await put(client, "a"));
   await first.stop();
   const old = filesOf(operator, "-");
   const foreign = [`${old[0]}.copy`, join(operator.target, "today.db")];
   for (const path of foreign) writeFileSync(path, "mine");
-  const agent = operator.startAgent("--keep=1s", "--snapshot-interval=1s");
+  const flags = ["--keep=1s", "--snapshot-interval=1s"];
+  const waiting = operator.startAgent(...flags);
+  await waiting.waitForOutput(/1 second, which is shorter than the stored period \(14 days\)/, patient.timeoutMs);
+  await waitFor("three snapshots", () => waiting.output.match(/saved a snapshot/g)?.length >= 3, patient);
+  expect(await operator.ctl("backup verify TARGET")).toMatch(/^warning .* will delete the history from/m);
+  await waiting.stop();
+  expect(old.filter(existsSync)).toEqual(old);
+  const [accept] = /--accept-keep \w+/.exec(await operator.ctl("backup list TARGET"));
+  const agent = operator.startAgent(...flags, ...accept.split(" "));
   await waitFor("the pruning", () => !old.some(existsSync), patient);
   await agent.stop();
   expect(foreign.map(existsSync)).toEqual([true, true]);

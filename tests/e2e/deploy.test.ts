@@ -280,10 +280,12 @@ test.skipIf(promtool === undefined)(
         { series: 'quorate_backup_complete_timestamp_seconds{job="backup"}', values: "0 2000000 120+60x8 stale" },
         { series: 'quorate_backup_holes_total{job="backup"}', values: "0+0x9 1 stale" },
         { series: 'quorate_backup_held_histories{job="backup"}', values: "0 1 0 stale" },
+        { series: 'quorate_backup_shortening_wait_seconds{job="backup"}', values: "0+0x4 86400 0 stale" },
         { series: 'quorate_backup_snapshot_overdue{job="backup"}', values: "0+0x70 1+0x16 stale" },
       ],
       promql_expr_test: [
         firing(1, "QuorateClusterLeftBackup"),
+        firing(5, "QuorateBackupWillBeShortened"),
         firing(87, "QuorateBackupIsOld", "QuorateBackupSnapshotsFail"),
         firing(9),
         firing(11, "QuorateBackupHasHole"),

@@ -1,4 +1,5 @@
 /** Times and periods as people type them. */
+import { plural } from "@quorate/base";
 import { BackupError } from "./errors.ts";
 
 /** The tolerance for times: between two clocks, and between a write and its arrival at an agent that follows. */
@@ -24,6 +25,34 @@ export function periodMs(text: string): number | undefined {
     return "";
   });
   return text === "" || rest !== "" || Number.isNaN(total) ? undefined : Math.round(total);
+}
+
+const unitNames = [
+  [dayMs, "day"],
+  [60 * minuteMs, "hour"],
+  [minuteMs, "minute"],
+  [1000, "second"],
+] as const;
+
+function countsOf(ms: number): [count: number, unit: string][] {
+  let restMs = ms;
+  return unitNames.flatMap(([unitMs, unit]): [number, string][] => {
+    const count = unit === "second" ? restMs / unitMs : Math.floor(restMs / unitMs);
+    restMs %= unitMs;
+    return count === 0 ? [] : [[count, unit]];
+  });
+}
+
+/** Formats a period for a sentence, as in `1 hour 30 minutes`. */
+export function periodText(ms: number): string {
+  const words = ms === Infinity ? ["forever"] : countsOf(ms).flatMap(([count, unit]) => [count, plural(count, unit)]);
+  return words.join(" ");
+}
+
+/** Formats a period for a flag, as in `1h30m`. */
+export function periodWord(ms: number): string {
+  const words = ms === Infinity ? ["forever"] : countsOf(ms).flatMap(([count, unit]) => [count, unit.charAt(0)]);
+  return words.join("");
 }
 
 /** Returns the minutes by which the local time is ahead of UTC at a moment. */

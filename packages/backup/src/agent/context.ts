@@ -15,6 +15,8 @@ export interface AgentContext extends LongTask {
   readonly clock: AgentClock;
   /** Undefined for the period that the target has stored. */
   readonly keepMs: number | undefined;
+  /** A shorter period that need not wait. */
+  readonly acceptedKeepMs: number | undefined;
   /** Between two uploads of events. */
   readonly intervalMs: number;
   /** A watch that is behind, and delivers nothing for this time, is replaced by a snapshot. */

@@ -14,19 +14,26 @@ export class Ages {
   /** By the monotonic clock. */
   #bornMs: ReadonlyMap<string, number> = new Map();
 
-  /** @param nowMs a time after `timelines` and `stored` were read. */
-  see(timelines: readonly Timeline[], stored: Numbers, nowMs: number): void {
+  /**
+   * @param nowMs a time after `timelines` and `stored` were read.
+   * @param waits the keys of other things than segments, whose age is measured too.
+   */
+  see(timelines: readonly Timeline[], stored: Numbers, nowMs: number, waits: readonly string[] = []): void {
     const aged = timelines.flatMap(({ segments, unfinished }) => [
       ...snapshotsOf(segments),
       ...segments.slice(-1),
       ...unfinished,
     ]);
     const bornMs = (key: string): number => Math.min(this.#bornMs.get(key) ?? nowMs, nowMs - (stored[key] ?? 0));
-    this.#bornMs = new Map(aged.map(checksumOf).map((key) => [key, bornMs(key)]));
+    this.#bornMs = new Map([...aged.map(checksumOf), ...waits].map((key) => [key, bornMs(key)]));
   }
 
   of(segment: Segment, nowMs: number): number {
-    return nowMs - (this.#bornMs.get(checksumOf(segment)) ?? nowMs);
+    return this.ofKey(checksumOf(segment), nowMs);
+  }
+
+  ofKey(key: string, nowMs: number): number {
+    return nowMs - (this.#bornMs.get(key) ?? nowMs);
   }
 
   toRecord(nowMs: number): Numbers {

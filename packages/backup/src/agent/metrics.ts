@@ -6,6 +6,7 @@ const helps = {
   snapshot_timestamp_seconds: "Time of the newest snapshot",
   snapshot_overdue: "1 while a snapshot is due, and the last attempt has failed",
   held_histories: "Timelines that the cluster has left, and that wait for an operator",
+  shortening_wait_seconds: "Time until a shorter --keep deletes a part of the backup, or 0 if none waits",
   holes_total: "Times that the agent could not read revisions, and has continued with a snapshot",
   failures_total: "Failed attempts to read the cluster or to use the target",
 } as const;

@@ -1,4 +1,3 @@
-import { durationText } from "@quorate/base";
 import { BackupError } from "../errors.ts";
 import {
   eventsOf,
@@ -19,14 +18,27 @@ import {
 } from "../format/records.ts";
 import { retainedAdvice, retainedTimelines, retainedText } from "../restore/retained.ts";
 import { namesIn } from "../stores/store.ts";
+import { periodText } from "../times.ts";
 import { pause } from "../work.ts";
 import type { AgentContext } from "./context.ts";
 import { Ages, defaultKeepMs, expiryOf } from "./expiry.ts";
+import {
+  askFor,
+  decidePeriod,
+  reachesBeyond,
+  shorteningNotice,
+  shorteningWaitMs,
+  type StoredPeriod,
+  waitKeyOf,
+} from "./shortening.ts";
 
 const roundMsMax = 600_000;
 const pollMs = { wake: 250, notes: 5000 } as const;
 
-const keepText = (keepMs: number): string => (keepMs === Infinity ? "forever" : durationText(keepMs));
+interface Period extends StoredPeriod {
+  /** The target lacks this period, or the other settings of this agent. */
+  readonly isNew: boolean;
+}
 
 /** Stores the settings, reports retained timelines, and removes expired segments. */
 export class Retention {
@@ -36,6 +48,8 @@ export class Retention {
   readonly #ages: Ages = new Ages();
   #roundMs: number = roundMsMax;
   #hasStoredSettings = false;
+  /** When this agent has first asked for its period. It stays while a full target refuses the settings. */
+  #askedMs: number | undefined;
   #hasAges = false;
   #noteCount = 0;
 
@@ -45,19 +59,18 @@ export class Retention {
 
   /** The removals come before the writes, which a full target refuses. */
   async round(timelines: readonly Timeline[]): Promise<void> {
-    const { target, clock } = this.#context;
+    const { target } = this.#context;
     this.#report(timelines);
-    const stored = await readRecord(target.store, agesFile).catch(emptyIfDamaged);
-    this.#ages.see(timelines, stored, clock.nowMs());
-    this.#hasAges = true;
-    const keepMs = await this.#keepMs(timelines);
-    this.#roundMs = Math.min(roundMsMax, (keepMs ?? Infinity) / 2);
+    const period = await this.#readPeriod(timelines);
+    const keepMs = period.keepMs ?? (period.nextKeepMs === undefined ? undefined : Infinity);
+    const waitMs = this.#reportWait(period, timelines);
+    this.#roundMs = Math.min(roundMsMax, (keepMs ?? Infinity) / 2, waitMs ?? Infinity);
     try {
       if (keepMs === undefined)
         throw new BackupError(`${target.store.name} has more than 14 days, and no stored period`, "Add --keep.");
       for (const timeline of timelines) await this.#prune(timeline, timelines, keepMs);
     } finally {
-      await this.#storeSettings(keepMs);
+      await this.#storeSettings(period);
       await this.storeAges();
     }
   }
@@ -71,30 +84,57 @@ export class Retention {
       logger.log("error", retainedText(timeline), { advice: retainedAdvice(target, timeline) });
   }
 
-  /** Of several agents, the one that was last started with `--keep` decides. */
-  async #keepMs(timelines: readonly Timeline[]): Promise<number | undefined> {
-    const { target, keepMs } = this.#context;
-    if (keepMs !== undefined && !this.#hasStoredSettings) return keepMs;
-    const stored: StoredSettings = await readRecord(target.store, settingsFile);
-    if (stored.keepMs === undefined) this.#hasStoredSettings = false;
-    return stored.keepMs ?? keepMs ?? defaultKeepMs(timelines);
+  /** @returns the time until a shorter period takes effect, if one waits. */
+  #reportWait(period: StoredPeriod, timelines: readonly Timeline[]): number | undefined {
+    const { clock, metrics, logger } = this.#context;
+    const waitedMs = this.#ages.ofKey(waitKeyOf(period), clock.nowMs());
+    const notice = shorteningNotice(period, timelines, waitedMs, clock.read().latestMs);
+    const leftMs = notice && shorteningWaitMs - waitedMs;
+    metrics.shortening_wait_seconds = Math.ceil((leftMs ?? 0) / 1000);
+    if (notice !== undefined) logger.log("warn", notice.text, { advice: notice.advice });
+    return leftMs;
   }
 
-  async #storeSettings(keepMs: number | undefined): Promise<void> {
-    const { target, intervalMs, snapshotIntervalMs, logger } = this.#context;
-    if (this.#hasStoredSettings) return;
-    await writeRecord(target.store, settingsFile, {
-      ...(keepMs !== undefined && { keepMs }),
-      intervalMs,
-      snapshotIntervalMs,
+  /** Also updates the ages. Of several agents, the one that was started last decides. */
+  async #readPeriod(timelines: readonly Timeline[]): Promise<Period> {
+    const { target, clock, keepMs: givenMs, acceptedKeepMs: acceptedMs } = this.#context;
+    const hadStored = this.#hasStoredSettings;
+    const ages = await readRecord(target.store, agesFile).catch(emptyIfDamaged);
+    const stored: StoredSettings = await readRecord(target.store, settingsFile).catch((error: unknown) => {
+      if (hadStored || givenMs === undefined) throw error;
+      return emptyIfDamaged(error);
     });
+    const asks = !hadStored || (stored.keepMs ?? stored.nextKeepMs) === undefined;
+    this.#askedMs ??= clock.read().latestMs;
+    const asked = asks ? askFor(stored, givenMs, this.#askedMs) : stored;
+    const nowMs = clock.nowMs();
+    this.#ages.see(timelines, ages, nowMs, asked.nextKeepMs === undefined ? [] : [waitKeyOf(asked)]);
+    this.#hasAges = true;
+    const period = decidePeriod(asked, {
+      acceptedMs,
+      waitedMs: this.#ages.ofKey(waitKeyOf(asked), nowMs),
+      wouldDelete: (keepMs) => reachesBeyond(timelines, (segment) => this.#ages.of(segment, nowMs), keepMs),
+    });
+    const keepMs = period.keepMs ?? (period.nextKeepMs === undefined ? defaultKeepMs(timelines) : undefined);
+    return { ...period, ...(keepMs !== undefined && { keepMs }), isNew: asks || period !== asked };
+  }
+
+  async #storeSettings({ isNew, ...period }: Period): Promise<void> {
+    const { target, intervalMs, snapshotIntervalMs, logger } = this.#context;
+    if (!isNew) return;
+    await writeRecord(target.store, settingsFile, { ...period, intervalMs, snapshotIntervalMs });
     this.#hasStoredSettings = true;
-    logger.log("info", "stored the settings in the target", { keep: keepText(keepMs ?? Infinity) });
+    logger.log("info", "stored the settings in the target", { keep: periodText(period.keepMs ?? Infinity) });
   }
 
   /** Also an agent that stops before its first round must leave its period. After a failure, a round stores it. */
   async storeGivenKeep(): Promise<void> {
-    if (this.#context.keepMs !== undefined) await this.#storeSettings(this.#context.keepMs).catch(() => undefined);
+    const { target, keepMs } = this.#context;
+    if (keepMs === undefined || this.#hasStoredSettings) return;
+    await target
+      .timelines({ isOutline: true })
+      .then(async (timelines) => await this.#storeSettings(await this.#readPeriod(timelines)))
+      .catch(() => undefined);
   }
 
   async storeAges(): Promise<void> {

@@ -9,7 +9,16 @@ export const rowsFile = "rows.json";
 export type Numbers = Readonly<Record<string, number>>;
 
 /** The flags of the agent that has started last. */
-export type StoredSettings = Partial<Readonly<Record<"keepMs" | "intervalMs" | "snapshotIntervalMs", number>>>;
+export interface StoredSettings {
+  /** The period by which agents prune. */
+  readonly keepMs?: number;
+  /** A shorter period that waits. */
+  readonly nextKeepMs?: number;
+  /** When an agent has asked for `nextKeepMs`. It only names the wait, and measures nothing. */
+  readonly askedMs?: number;
+  readonly intervalMs?: number;
+  readonly snapshotIntervalMs?: number;
+}
 
 export class DamagedRecordError extends BackupError {}
 

@@ -5,6 +5,7 @@ import { bytesOfText, callFailureOf, errorText, goQuoteBytes, textOfBytes } from
 import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
 import { allKeys, type ClusterHead, isCompactedError, readHead, readKeys } from "@quorate/keys";
 import { NodeDisk } from "@quorate/platform";
+import { storedShortening } from "../agent/shortening.ts";
 import { SegmentError, UnrestorableError, UsersChangedError } from "../errors.ts";
 import { authStateOf, liveKeys, withDatabase } from "../format/database.ts";
 import type { AuthState } from "../format/events.ts";
@@ -214,6 +215,8 @@ export async function verifyTarget(
   checks.push(...checkSnapshots(chooseTimeline(timelines, {}), (await storedSettings(target)).snapshotIntervalMs));
   for (const retained of retainedTimelines(timelines))
     checks.push(failed(`${retainedText(retained)}. ${retainedAdvice(target, retained)}`));
+  const shortening = await storedShortening(target, timelines);
+  if (shortening !== undefined) checks.push(warned(`${shortening.text}. ${shortening.advice}`));
   for (const timeline of timelines.slice(0, -1)) checks.push(...(await checkEarlierUsers(target, timeline, work)));
   for (const timeline of timelines) checks.push(...(await checkSegments(target, timeline, work)));
   return checks;

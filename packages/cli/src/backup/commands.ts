@@ -15,6 +15,7 @@ const commands: readonly CtlCommand[] = [
         "keep",
         "How far back a restore must be possible, or forever (default: what the target has stored, or 14d)",
       ),
+      string("accept-keep", "The period of --keep again, so that a shorter one deletes at once, and not after a day"),
       string("interval", "The time between two uploads of changes, up to 1m", "1s"),
       string("snapshot-interval", "The longest time between two snapshots", "6h"),
       { name: "encrypt-to", kind: "list", fallback: "", help: "Public keys of age, separated by commas" },

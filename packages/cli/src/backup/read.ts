@@ -8,6 +8,7 @@ import {
   retainedText,
   spansOf,
   spansWithUsers,
+  storedShortening,
   timeText,
   verifyTarget,
   withJumps,
@@ -59,6 +60,8 @@ export async function listBackup(c: Context): Promise<number> {
     }
     for (const retained of retainedTimelines(timelines))
       warnings.push(`${retainedText(retained)}. ${retainedAdvice(target, retained)}`);
+    const shortening = await storedShortening(target, timelines);
+    if (shortening !== undefined) warnings.push(`${shortening.text}. ${shortening.advice}`);
   });
   const header = ["HISTORY", "FROM", "TO", "REVISIONS", "STATE"];
   const rows = spans.map((s) => [s.history, s.from, s.to, `${s.firstRevision}-${s.lastRevision}`, stateTexts[s.state]]);

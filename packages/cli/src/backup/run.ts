@@ -30,6 +30,13 @@ function keepOf(c: Context): number | undefined {
   return c.options.string("keep") === "forever" ? Number.POSITIVE_INFINITY : period(c, "keep");
 }
 
+/** It names the period, so a flag that is left in the settings does not cover the next mistake. */
+function acceptedKeepOf(c: Context): number | undefined {
+  if (!c.options.given("accept-keep")) return undefined;
+  if (!c.options.given("keep")) throw badArgs("--accept-keep needs --keep with the same period");
+  return period(c, "accept-keep");
+}
+
 function intervalOf(c: Context): number {
   const ms = periodMs(c.options.string("interval")) ?? 0;
   if (ms >= 1000 && ms <= intervalMsMax) return ms;
@@ -69,6 +76,7 @@ export async function run(c: Context): Promise<number> {
   const metrics = newMetrics();
   const settings = {
     keepMs: keepOf(c),
+    acceptedKeepMs: acceptedKeepOf(c),
     intervalMs: intervalOf(c),
     stallMs,
     snapshotIntervalMs: period(c, "snapshot-interval"),
