@@ -16,10 +16,11 @@ const keysAt = ({ clientUrl }: ServerMember) =>
   clientOfTest({ endpoints: [clientUrl], followMembers: false, timeoutMs: 20_000 }).keyspace("");
 const liveness = async ({ clientUrl }: ServerMember) => (await fetch(`${clientUrl}/livez`)).status;
 
-/** Opens a watch over JSON. Its text arrives when the member ends it. */
+/** Opens a watch over JSON that requires a leader. Its text arrives when the member ends it. */
 async function openWatch({ clientUrl }: ServerMember) {
   const body = JSON.stringify({ create_request: { key: btoa("k") } });
-  const response = await fetch(`${clientUrl}/v3/watch`, { method: "POST", body });
+  const headers = { "grpc-metadata-hasleader": "true" };
+  const response = await fetch(`${clientUrl}/v3/watch`, { method: "POST", body, headers });
   return { text: response.text().catch(String) };
 }
 

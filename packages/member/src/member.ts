@@ -42,7 +42,6 @@ import type { Policy } from "./controllers/policy/policy.ts";
 import type { Proposer } from "./requests/author.ts";
 import type { FeatureCheck } from "./requests/feature-check.ts";
 import type { Isolation } from "./requests/isolation.ts";
-import { OtherQuorum } from "./requests/other-quorum.ts";
 import type { Waiter } from "./requests/pending-proposals.ts";
 import type { ReadWaiter } from "./requests/reads.ts";
 import type { MemberListener } from "./listener.ts";
@@ -71,7 +70,6 @@ export class Member {
   readonly leadership: Leadership;
   readonly election: Pick<ElectionTracker, "isRunning" | "whenOver">;
   readonly isolation: Pick<Isolation, "state" | "ledMs" | "listener">;
-  readonly otherQuorum: OtherQuorum;
   /** Revokes and renews leases while this member is the leader. */
   readonly lessor: Lessor;
   /** Renews leases and returns their remaining time. Forwards these requests to the leader. */
@@ -118,7 +116,6 @@ export class Member {
     this.commitTimes = parts.readiness.commits;
     this.blocked = parts.blocked;
     this.links = parts.readiness.links;
-    this.otherQuorum = new OtherQuorum(parts.context);
     this.identity = parts.context.identity;
     this.cloneGuard = parts.context.cloneGuard;
     this.publisher = parts.publisher;
@@ -417,7 +414,6 @@ export class Member {
   reportGone(id: MemberId): void {
     if (this.#stopped) return;
     this.identity.onGone(id);
-    this.otherQuorum.onGone(id);
     this.#parts.earlyElection.onGone(id);
   }
 

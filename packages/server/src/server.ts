@@ -24,6 +24,7 @@ import { ClientListeners } from "./listeners/client-listeners.ts";
 import { MemberPeerHost } from "./listeners/peer-host.ts";
 import { listenToPeers } from "./listeners/peer-listener.ts";
 import { RemovalDrain } from "./listeners/removal-drain.ts";
+import { StallDrain } from "./listeners/stall-drain.ts";
 import { DiskMetrics } from "./metrics/disk.ts";
 import { ServerMetrics } from "./metrics/server-metrics.ts";
 import { registerServices } from "./services/register.ts";
@@ -170,11 +171,7 @@ export class QuorateServer {
       disk: ports.disk,
       status: this.#status,
       logger,
-      turnClientsAway: (explanation) => {
-        this.#listeners.pause("cut");
-        this.#streams.endAll(explanation);
-        return () => this.#listeners.resume();
-      },
+      turnClientsAway: (explanation) => stallDrain.begin(explanation),
     });
     const arrival = podArrival(options.advertisePeerUrls, this.#status, this.#transport);
     const router = new Router({
@@ -217,7 +214,9 @@ export class QuorateServer {
     this.#certificates.start();
     this.#streams = this.#register(ports, overrides, tls, refused, onStop);
     this.#drain = new RemovalDrain(this.member, { listeners: this.#listeners, streams: this.#streams, logger });
+    const stallDrain = new StallDrain(this.member, { listeners: this.#listeners, streams: this.#streams });
     this.#listeners.onClosing = () => {
+      stallDrain.stop();
       this.#drain.stop();
       this.#streams.close();
     };

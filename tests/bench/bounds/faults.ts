@@ -115,6 +115,7 @@ export async function hungDisk({ scope, expectBelow }: Trial): Promise<void> {
     const watch = await fetch(`${hung.clientUrl}/v3/watch`, {
       method: "POST",
       body,
+      headers: { "grpc-metadata-hasleader": "true" },
       signal: AbortSignal.timeout(60_000),
     });
     const log = `${hung.dataDir}/member/wal/0000000000000000-0000000000000000.wal`;

@@ -512,6 +512,18 @@ describe("connections", () => {
     await closed;
   });
 
+  test("a server cuts off the dismissed clients that are not spared, and no later ones", () => {
+    const setup = new ServerSetup();
+    const held: ServerCall[] = [];
+    setup.server.unary("/test.Echo/Wait", (call) => void held.push(call));
+    const peers = [setup.open(), setup.open()];
+    for (const peer of peers) peer.send(peer.unary(1, "/test.Echo/Wait", hello));
+    setup.server.dismissClients();
+    peers.push(setup.open());
+    setup.server.cutDismissed((peer) => peer === held[0]?.peer);
+    expect(peers.map(({ socket }) => socket.destroyed)).toEqual([false, true, false]);
+  });
+
   test("a shutdown closes idle connections early, and waits for running calls and for unread responses", async () => {
     const setup = new ServerSetup();
     const large = new Uint8Array(1_000_000);

@@ -321,6 +321,11 @@ export class GrpcServer implements PrefaceOutcome {
     });
   }
 
+  /** Cuts off the clients that were asked to leave and are still there, except those that `isSpared` accepts. */
+  cutDismissed(isSpared: (peer: CallPeer) => boolean): void {
+    for (const session of this.#sessions) if (session.isDismissed && !isSpared(session.peer)) session.socket.destroy();
+  }
+
   /** Tells whether the dismissed clients start no more calls, and have the answers to all but those with this path. */
   haveClientsLeft(exceptPath: string): boolean {
     return ![...this.#sessions].some((session) => session.isLeaving(exceptPath));

@@ -362,6 +362,11 @@ export class ServerSession extends Http2Session {
     return !this.mayFinish() || [...this.streams.values()].some(isAwaited);
   }
 
+  /** True after `shutdown`, and while the connection closes. */
+  get isDismissed(): boolean {
+    return this.state !== "open";
+  }
+
   /** Starts a graceful shutdown: sends GOAWAY, and a ping to learn when the client has seen it. */
   shutdown(): void {
     if (this.state !== "open") return;

@@ -1,16 +1,16 @@
 import { KvError, LeaseMethods } from "@quorate/api";
-import { noMember, type Steps, type StreamCall, type Timer } from "@quorate/base";
+import { type CallPeer, noMember, type Steps, type StreamCall, type Timer } from "@quorate/base";
 import { failCall, type FailContext, requiresLeader, type StreamReceiver } from "@quorate/calls";
 import type { Member } from "@quorate/member";
 import type { AccessCheck, AccessGuard, OpenAccess } from "../auth/open-access.ts";
 import { ReplicationCheck } from "./replication-check.ts";
-import { isMovableWatch, ReturningWatches } from "./silent-watches.ts";
+import { isMovableWatch, isWatch, ReturningWatches, watchingPeers } from "./silent-watches.ts";
 
 /** A stream that requires a leader ends after this number of checks in a row without a leader. */
 export const pollsWithoutLeaderMax = 3;
 
-/** Other watches stay for this number of checks at which they may miss events, so that a short outage spares them. */
-const silentLooksMax = 15;
+/** A silent watch stays for this number of election timeouts, so that a short outage spares it. */
+export const silentTimeoutsMax = 15;
 
 const noEntries =
   "This member hears its leader, but receives no entries. Use another member, and check the MTU on the path from the leader.";
@@ -28,8 +28,7 @@ export type KeepChecking = (check: AccessCheck) => () => boolean;
 /**
  * The open streaming calls. The server ends them when it stops. It also ends a stream when the member has no leader, or
  * gets no entries from it, and the client requires one (`hasleader` in its metadata). Other watches end later, with the
- * error of a shutdown, so that their clients resume them elsewhere. Some clients never resume, so these watches stay if
- * no other member can have newer events.
+ * error of a shutdown, but only if their clients will resume them elsewhere (`silent-watches.ts`).
  */
 export class OpenStreams {
   readonly #member: Member;
@@ -40,14 +39,14 @@ export class OpenStreams {
   readonly #streams: Map<StreamCall, EndStream> = new Map();
   /** Streams whose clients require a leader. */
   readonly #needLeader: Set<StreamCall> = new Set();
-  /** The other watches, which this member ends if it cannot keep them current. */
-  readonly #movable: Map<StreamCall, PrepareResume | undefined> = new Map();
+  /** All watches and observers. */
+  readonly #watches: Map<StreamCall, PrepareResume | undefined> = new Map();
+  /** The watches that require no leader, and whose clients resume them. */
+  readonly #movable: Set<StreamCall> = new Set();
   readonly #closeListeners: Set<() => void> = new Set();
   #onWorkOver: (() => void) | undefined;
   #timer: Timer | undefined;
   #looksWithoutLeader = 0;
-  /** The checks in a row at which the other members may have had a leader, and this one had none. */
-  #looksLeftOut = 0;
   #isClosed = false;
 
   constructor(member: Member, failures: FailContext, access: OpenAccess) {
@@ -73,7 +72,8 @@ export class OpenStreams {
       return;
     }
     this.#streams.set(stream, end);
-    if (isMovable) this.#movable.set(stream, prepareResume);
+    if (isWatch(stream)) this.#watches.set(stream, prepareResume);
+    if (isMovable) this.#movable.add(stream);
     else if (requiresLeader(stream)) this.#needLeader.add(stream);
     else return;
     this.#pollLater();
@@ -137,6 +137,7 @@ export class OpenStreams {
   remove(stream: StreamCall): void {
     this.#streams.delete(stream);
     this.#needLeader.delete(stream);
+    this.#watches.delete(stream);
     this.#movable.delete(stream);
   }
 
@@ -150,42 +151,61 @@ export class OpenStreams {
   #poll(): void {
     this.#looksWithoutLeader = this.#member.lead === noMember ? this.#looksWithoutLeader + 1 : 0;
     if (this.#looksWithoutLeader >= pollsWithoutLeaderMax && !this.#member.election.isRunning) {
-      const streams = [...this.#needLeader];
+      this.#spawn(this.#endForLeader([...this.#needLeader]));
       this.#needLeader.clear();
-      this.#member.scheduler.clients.each(streams, (stream) => this.#end(stream, new KvError("noLeader")));
     }
-    const mayMissEvents = this.#looksWithoutLeader > 0 && this.#member.otherQuorum.mayExist;
-    this.#looksLeftOut = mayMissEvents ? this.#looksLeftOut + 1 : 0;
     // A client may resume at this member, so the watches move again and again.
-    if (mayMissEvents && this.#looksLeftOut % (silentLooksMax + 1) === 0) this.#moveWatches(longWithoutLeader);
-    if (this.#replication.check()) this.#endSilentWatches();
+    if (this.#looksWithoutLeader > 0 && this.#looksWithoutLeader % (silentTimeoutsMax + 1) === 0)
+      this.#spawn(this.#move([...this.#movable], longWithoutLeader));
+    if (this.#replication.check()) this.endSilentWatches(noEntries);
     if (this.#needLeader.size + this.#movable.size > 0) return this.#pollLater();
     this.#looksWithoutLeader = 0;
-    this.#looksLeftOut = 0;
     this.#replication.reset();
   }
 
-  #endSilentWatches(): void {
+  /** For a member that has long applied no entries. It treats its streams as if it had long had no leader. */
+  endSilentWatches(explanation: string): void {
     // Renewals need no entries, so they still work.
     const streams = [...this.#needLeader].filter(({ path }) => path !== LeaseMethods.leaseKeepAlive);
-    this.#member.scheduler.clients.each(streams, (stream) =>
-      this.#end(stream, new KvError("noLeader", { explanation: noEntries })),
-    );
-    this.#moveWatches(noEntries);
+    this.#spawn(this.#endForLeader(streams, explanation));
+    this.#spawn(this.#move([...this.#movable], explanation));
   }
 
-  #moveWatches(explanation: string): void {
+  /**
+   * Ends the watches that can go on at another member, if their clients resume them or have asked for errors with
+   * `hasleader`. Never rejects.
+   */
+  moveWatches(explanation: string): Promise<void> {
+    const needLeader = [...this.#needLeader].filter((stream) => this.#watches.has(stream));
+    const steps = this.#move([...this.#movable, ...needLeader], explanation);
+    return this.#member.scheduler.clients.run(steps).catch(this.#onFatal);
+  }
+
+  readonly #onFatal = (cause: unknown): void => this.#failures.onFatal?.(cause);
+
+  #spawn(steps: Steps<void>): void {
+    this.#member.scheduler.clients.run(steps).catch(this.#onFatal);
+  }
+
+  *#prepareResume(stream: StreamCall): Steps<boolean> {
+    const prepare = this.#watches.get(stream);
+    return prepare === undefined || (yield* prepare());
+  }
+
+  *#endForLeader(streams: readonly StreamCall[], explanation?: string): Steps<void> {
+    for (const stream of streams) {
+      // Our client resumes after this error, also for all the clients of a proxy.
+      yield* this.#prepareResume(stream);
+      this.#end(stream, new KvError("noLeader", { explanation }));
+      yield;
+    }
+  }
+
+  *#move(streams: readonly StreamCall[], explanation: string): Steps<void> {
     const error = new KvError("stopped", { explanation });
-    this.#member.scheduler.clients
-      .run(this.#endResumable(error))
-      .catch((cause: unknown) => this.#failures.onFatal?.(cause));
-  }
-
-  *#endResumable(error: KvError): Steps<void> {
-    for (const [stream, prepareResume] of [...this.#movable]) {
-      const canResume = prepareResume === undefined || (yield* prepareResume());
-      if (canResume && this.#movable.has(stream)) {
-        this.#returning.onMoved(stream);
+    for (const stream of streams) {
+      if (yield* this.#prepareResume(stream)) {
+        if (this.#movable.has(stream)) this.#returning.onMoved(stream);
         this.#end(stream, error);
       }
       yield;
@@ -211,12 +231,27 @@ export class OpenStreams {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.endAll();
+    this.#endWork([...this.#streams.keys()]);
   }
 
-  /** Ends the open streams and the registered work, with an error after which clients use another member. */
-  endAll(explanation?: string): void {
-    for (const stream of [...this.#streams.keys()]) this.#end(stream, new KvError("stopped", { explanation }));
+  /**
+   * Sends the clients of a member away that may serve again soon. Like `close`, but watches end only as in `moveWatches`.
+   * Never rejects.
+   */
+  sendAway(explanation: string): Promise<void> {
+    const others = [...this.#streams.keys()].filter((stream) => !this.#watches.has(stream));
+    this.#endWork(others, explanation);
+    return this.moveWatches(explanation);
+  }
+
+  /** Ends streams and the registered work, with an error after which clients use another member. */
+  #endWork(streams: readonly StreamCall[], explanation?: string): void {
+    for (const stream of streams) this.#end(stream, new KvError("stopped", { explanation }));
     for (const listener of [...this.#closeListeners]) listener();
+  }
+
+  /** Returns a function that tells whether a connection has one of the watches that are open now. */
+  watchingPeers(): (peer: CallPeer) => boolean {
+    return watchingPeers(this.#watches.keys());
   }
 }

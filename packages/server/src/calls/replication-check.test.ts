@@ -22,18 +22,19 @@ async function behindWrongMtu() {
   return { clock: cluster.clock, member, served, loss, open, put };
 }
 
-test("a follower that receives no entries ends its watches within 12 s, and keeps its renewals", async () => {
+test("a follower that receives no entries moves watches within 12 s, and keeps renewals and unknown clients", async () => {
   const { clock, served, open, put } = await behindWrongMtu();
-  const renewals = open(LeaseMethods.leaseKeepAlive);
+  const kept = [open(LeaseMethods.leaseKeepAlive), served.stream(WatchMethods.watch)];
   await put();
   for (let round = 0; round < 2; round++) {
-    const watches = [open(WatchMethods.watch), served.stream(WatchMethods.watch)];
+    const go = new Metadata().add("user-agent", "grpc-go/1.80.0").add("client-api-version", "3.7");
+    const watches = [open(WatchMethods.watch), served.stream(WatchMethods.watch, go)];
     await clock.advance(7000);
     expect(watches.map(({ failure }) => failure)).toEqual([undefined, undefined]);
     await clock.advance(5000);
     expect(watches.map(({ failure }) => failure)).toEqual(["etcdserver: no leader", "etcdserver: server stopped"]);
   }
-  expect(renewals.failure).toBeUndefined();
+  expect(kept.map(({ failure }) => failure)).toEqual([undefined, undefined]);
 });
 
 test.each([

@@ -4,20 +4,36 @@ import { Metadata } from "@quorate/grpc";
 import { MemoryCluster } from "@quorate/member/testing";
 import { expect, test } from "vitest";
 import { ServedMember } from "../testing/served-member.ts";
-import { isMovableWatch, ReturningWatches } from "./silent-watches.ts";
+import { isMovableWatch, ReturningWatches, watchingPeers } from "./silent-watches.ts";
 
 const { ElectionMethods, KVMethods, LeaseMethods, WatchMethods } = api;
 const stopped = "etcdserver: server stopped";
 
+const go = { "user-agent": "grpc-go/1.80.0", "client-api-version": "3.7" };
+const python = { "user-agent": "grpc-python/1.51.1 grpc-c/29.0.0 (linux; chttp2)" };
+const metadataOf = (fields) => Object.entries(fields).reduce((all, field) => all.add(...field), new Metadata());
+
 test.each([
-  [WatchMethods.watch, {}, true],
-  [WatchMethods.watch, { "client-api-version": "3.4" }, true],
-  [WatchMethods.watch, { "client-api-version": "3.4", token: "t" }, false],
-  [WatchMethods.watch, { "client-api-version": "3.5", token: "t" }, true],
-  [ElectionMethods.observe, {}, true],
-  [LeaseMethods.leaseKeepAlive, {}, false],
-])("the stream %s with the metadata %j leaves a partitioned member: %s", (path, fields, expected) => {
-  expect(isMovableWatch({ path, metadata: new Map(Object.entries(fields)) })).toBe(expected);
+  [WatchMethods.watch, {}, false],
+  [WatchMethods.watch, python, false],
+  [WatchMethods.watch, { ...python, "client-api-version": "3.5" }, false],
+  [WatchMethods.watch, { "user-agent": "grpc-go/1.80.0" }, false],
+  [WatchMethods.watch, { "user-agent": api.ownUserAgent }, true],
+  [WatchMethods.watch, { ...go, "client-api-version": "3.4" }, true],
+  [WatchMethods.watch, { ...go, "client-api-version": "3.4", token: "t" }, false],
+  [WatchMethods.watch, { ...go, "client-api-version": "3.5", token: "t" }, true],
+  [ElectionMethods.observe, go, false],
+  [ElectionMethods.observe, { "user-agent": api.ownUserAgent }, false],
+  [LeaseMethods.leaseKeepAlive, go, false],
+])("the client of the stream %s with the metadata %j is known to resume it: %s", (path, fields, expected) => {
+  expect(isMovableWatch({ path, metadata: metadataOf(fields) })).toBe(expected);
+});
+
+test("a connection counts as watching by its address and port, and a local socket only by itself", () => {
+  const local = { address: "", port: 0 };
+  const isWatching = watchingPeers([{ peer: { address: "::1", port: 5 } }, { peer: local }]);
+  const peers = [{ address: "::1", port: 5 }, { address: "::1", port: 6 }, local, { ...local }];
+  expect(peers.map(isWatching)).toEqual([true, false, true, false]);
 });
 
 test("a member refuses one watch of Go's client for each that it has just moved from the same connection", () => {
@@ -48,9 +64,15 @@ async function atFollower(overrides = {}) {
   const cluster = await MemoryCluster.start(3, { overrides });
   const member = cluster.up().find(({ isLeader }) => !isLeader);
   const served = ServedMember.around(member, cluster.clock);
-  const watch = (...keys) => {
-    const stream = served.stream(WatchMethods.watch, new Metadata());
+  const watchAs = (fields, ...keys) => {
+    const stream = served.stream(WatchMethods.watch, metadataOf(fields));
     for (const key of keys) stream.send(createRequest(key));
+    return stream;
+  };
+  const watch = (...keys) => watchAs(go, ...keys);
+  const observe = () => {
+    const stream = served.stream(ElectionMethods.observe, metadataOf(go));
+    stream.send(api.encodeLeaderRequest({ name: utf8Encode("e") }));
     return stream;
   };
   const cut = async () => {
@@ -71,13 +93,11 @@ async function atFollower(overrides = {}) {
       await cluster.clock.advance(2000);
     }
   };
-  return { cluster, clock: cluster.clock, served, watch, cut, put, compact, refusing };
+  return { cluster, clock: cluster.clock, served, watch, watchAs, observe, cut, put, compact, refusing };
 }
 
-test.each([1000, 3000])("a partitioned member ends its watches every 15 election timeouts of %i ms", async (ms) => {
-  const { clock, served, watch, cut } = await atFollower({ electionMs: ms });
-  const observer = served.stream(ElectionMethods.observe);
-  observer.send(api.encodeLeaderRequest({ name: utf8Encode("e") }));
+test.each([1000, 3000])("a partitioned member ends Go's watches every 15 election timeouts of %i ms", async (ms) => {
+  const { clock, watch, cut } = await atFollower({ electionMs: ms });
   let stream = watch("k");
   await clock.advance(100);
   await cut();
@@ -85,7 +105,7 @@ test.each([1000, 3000])("a partitioned member ends its watches every 15 election
     await clock.advance(14.9 * ms);
     expect(stream.failure).toBeUndefined();
     await clock.advance(1.2 * ms);
-    expect([stream.failure, observer.failure]).toEqual([stopped, stopped]);
+    expect(stream.failure).toBe(stopped);
   }
 });
 
@@ -101,37 +121,59 @@ test("watches stay through several outages that are shorter than 15 election tim
   expect([stream.failure, stream.answers.length]).toEqual([undefined, 1]);
 });
 
-test.each([1, 2])(
-  "watches and observers stay without a leader while %i of three voters refuse connections",
-  async (closed) => {
-    const { cluster, clock, served, watch, cut, put, refusing } = await atFollower();
-    const observer = served.stream(ElectionMethods.observe);
-    observer.send(api.encodeLeaderRequest({ name: utf8Encode("e") }));
-    const stream = watch("k");
-    await clock.advance(100);
-    taken(stream);
-    // The voters need some seconds to start, which must not count as the end of a long partition.
-    for (const downMs of [12_000, 26_000]) {
-      await cut();
-      await refusing(closed, downMs);
-      await clock.advance(12_000);
-      cluster.heal();
-      await clock.advance(5000);
-    }
+test("watches of other clients and observers outlast long partitions, and get their events afterwards", async () => {
+  const { cluster, clock, watch, watchAs, observe, cut, put } = await atFollower();
+  const streams = [watchAs({}, "k"), watchAs(python, "k"), observe()];
+  await clock.advance(100);
+  taken(streams[0]);
+  for (const revision of [2, 3]) {
+    const moved = watch("k");
+    await cut();
+    await clock.advance(40_000);
+    cluster.heal();
+    await clock.advance(5000);
     await put("k");
-    expect([stream.failure, observer.failure, ...taken(stream)]).toEqual([undefined, undefined, [0, 2]]);
-  },
-);
+    expect([moved, ...streams].map(({ failure }) => failure)).toEqual([stopped, undefined, undefined, undefined]);
+    expect(taken(streams[0])).toEqual([[0, revision]]);
+  }
+});
 
-test("a watch ends if the voters that have refused connections become silent, because they may run again", async () => {
-  const { clock, watch, cut, refusing } = await atFollower();
+test("Go's watch moves although the other voters refuse connections, because a firewall may do that", async () => {
+  const { watch, cut, refusing } = await atFollower();
   const stream = watch("k");
   await cut();
   await refusing(2, 18_000);
-  await clock.advance(15_000);
-  expect(stream.failure).toBeUndefined();
-  await clock.advance(5000);
   expect(stream.failure).toBe(stopped);
+});
+
+test("a watch that requires a leader and has asked for progress learns its revision before it ends", async () => {
+  const { clock, watchAs, cut, put } = await atFollower();
+  const stream = watchAs({ hasleader: "true" }, "quiet?", "quiet");
+  await put("a", "b");
+  taken(stream);
+  await cut();
+  await clock.advance(5000);
+  expect([stream.failure, ...taken(stream)]).toEqual(["etcdserver: no leader", [0, 3]]);
+});
+
+const ours = { "user-agent": api.ownUserAgent, hasleader: "true" };
+
+test.each([
+  ["Go's client", "busy", go, stopped],
+  ["Go's client", "quiet?", go, stopped],
+  ["Go's client", "quiet", go, undefined],
+  ["our client", "quiet?", ours, stopped],
+  ["our client", "quiet", ours, undefined],
+  ["Python", "busy", python, undefined],
+  ["Python", "quiet?", python, undefined],
+  ["Python with hasleader", "busy", { ...python, hasleader: "true" }, stopped],
+])("a member that sends its clients away decides whether %s resumes a watch of %s", async (_, key, fields, failure) => {
+  const { clock, served, watchAs, observe, put, compact } = await atFollower();
+  const streams = [watchAs(fields, key), observe(), served.stream(LeaseMethods.leaseKeepAlive)];
+  await put("a", "b", "busy");
+  await compact(4);
+  await clock.finish(served.streams.sendAway("Use another member."));
+  expect(streams.map((stream) => stream.failure)).toEqual([failure, undefined, stopped]);
 });
 
 test("before its stream moves, a watcher that has asked for progress learns its revision, unless an event has told that", async () => {

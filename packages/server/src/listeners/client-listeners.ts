@@ -155,14 +155,13 @@ export class ClientListeners {
   }
 
   /**
-   * Asks the gRPC clients to leave. Until the matching `resume`, the ports are open as after `openForStatus`.
-   *
-   * @param calls whether their open calls may finish.
+   * Asks the gRPC clients to leave. Their open calls go on. Until the matching `resume`, the ports are open as after
+   * `openForStatus`.
    */
-  pause(calls: "finish" | "cut"): void {
+  pause(): void {
     this.#pauses += 1;
     this.grpc.acceptsOnlyMarked = true;
-    this.grpc.dismissClients(calls === "cut" ? closeIdleMs : undefined);
+    this.grpc.dismissClients();
   }
 
   resume(): void {

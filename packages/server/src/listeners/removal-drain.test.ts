@@ -12,7 +12,7 @@ function draining({ leftMs = 0, appliedMs = 0, electionMs = 1000 } = {}) {
     pause: () => events.push(`pause ${clock.nowMs()}`),
     resume: () => events.push(`resume ${clock.nowMs()}`),
   };
-  const parts = { listeners, streams: { endAll: () => undefined }, logger: silentLogger };
+  const parts = { listeners, streams: { sendAway: async () => undefined }, logger: silentLogger };
   return { clock, events, drain: new RemovalDrain({ clock, counters, options: { electionMs } }, parts) };
 }
 

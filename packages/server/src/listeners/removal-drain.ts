@@ -15,7 +15,7 @@ const retryWindowMs = 60_000;
 
 interface DrainParts {
   readonly listeners: Pick<ClientListeners, "grpc" | "pause" | "resume">;
-  readonly streams: Pick<OpenStreams, "endAll">;
+  readonly streams: Pick<OpenStreams, "sendAway">;
   readonly logger: Logger;
 }
 
@@ -57,10 +57,10 @@ export class RemovalDrain {
     const { clock, options } = this.#member;
     const { listeners, logger, streams } = this.#parts;
     logger.log("info", "sending clients to the other members, because this member is being removed");
-    listeners.pause("finish");
+    listeners.pause();
     for (const endMs = clock.nowMs() + drainLimitMs(options); clock.nowMs() < endMs; await sleepOn(clock, pollMs)) {
-      // A client can open streams until it has read the GOAWAY.
-      streams.endAll("This member is being removed. Use another member.");
+      // A client can open streams until it has read the GOAWAY. The watches that stay end with the removal itself.
+      await streams.sendAway("This member is being removed. Use another member.");
       // The call that removes this member may be one of its own. The proposals include those of the JSON gateway.
       const haveLeft = listeners.grpc.haveClientsLeft(ClusterMethods.memberRemove);
       if (haveLeft && this.#member.counters().proposalsPending === 0) return;

@@ -25,7 +25,7 @@ export interface StallParts {
   readonly disk: Pick<Disk, "oldestOperation">;
   readonly status: Pick<StatusMonitor, "reportDisk" | "knownCommit">;
   readonly logger: Logger;
-  /** Ends the calls of clients, and accepts no new ones until the returned function is called. */
+  /** Sends the clients to other members, and accepts no new ones until the returned function is called. */
   turnClientsAway(explanation: string): () => void;
 }
 
