@@ -1,9 +1,11 @@
-/** A new revocation list ends the open connections of its certificates, and no others. */
+/** A new revocation list or the removal of a CA ends the open connections of its certificates, and no others. */
+import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { connect } from "node:tls";
 import { Certificates } from "@quorate/platform/testing";
 import { afterAll, expect, test } from "vitest";
 import { clientOfTest, scopeOfTest } from "../library/support.ts";
-import { ServerCluster, startFront, waitFor } from "../support/index.ts";
+import { pause, ServerCluster, startFront, waitFor } from "../support/index.ts";
 import { connectTo, OpenWatch } from "./support/watches.ts";
 
 const files = new Certificates();
@@ -15,6 +17,14 @@ files.revocationList("none", []);
 files.revocationList("revoked", ["stolen", "m3"]);
 files.revocationList("renewed", ["m2"]);
 files.certificate("new-m2", { subject: "/O=m2" });
+files.createCa("old-ca");
+files.renewCa("renewed-ca");
+for (const ca of ["ca", "old-ca"]) {
+  files.certificate(`${ca}-middle`, { ca, isCa: true });
+  files.certificate(`${ca}-direct`, { ca, subject: "/O=direct" });
+  files.certificate(`${ca}-chained`, { ca: `${ca}-middle`, subject: "/O=chained" });
+  writeFileSync(files.path(`${ca}-chained.pem`), files.read(`${ca}-middle.pem`), { flag: "a" });
+}
 
 const secure = (url: string): string => url.replaceAll("http:", "https:");
 const tlsOf = (name: string) => ({
@@ -26,6 +36,11 @@ const fileFlags = (prefix: string, name: string): string[] => [
   `--${prefix}cert-file=${files.path(`${name}.pem`)}`,
   `--${prefix}key-file=${files.path(`${name}.key`)}`,
   `--${prefix}trusted-ca-file=${files.path("ca.pem")}`,
+];
+const toMember = [
+  `--cacert=${files.path("ca.pem")}`,
+  `--cert=${files.path("m2.pem")}`,
+  `--key=${files.path("m2.key")}`,
 ];
 
 async function startCluster(members: number, ...flags: string[]): Promise<ServerCluster> {
@@ -53,11 +68,6 @@ test.each(["member", "proxy"])(
     const endpoints = [secure(member.clientUrl)];
     const keys = clientOfTest({ endpoints, tls: tlsOf("other") }).keyspace("");
     await waitFor("the first write", () => keys.put("secret", "0"));
-    const toMember = [
-      `--cacert=${files.path("ca.pem")}`,
-      `--cert=${files.path("m2.pem")}`,
-      `--key=${files.path("m2.key")}`,
-    ];
     const flags = [...toMember, ...fileFlags("", "m1"), listFlag];
     const proxy =
       kind === "proxy" ? await startFront(scopeOfTest(), { program: "grpc-proxy", endpoints, flags }) : undefined;
@@ -85,6 +95,61 @@ test.each(["member", "proxy"])(
     await process.waitForOutput(/closing the connections of a revoked certificate/);
     await expectEvent(other);
     expect([stolen.revisions.length, other.ended]).toEqual([2, false]);
+  },
+);
+
+test.each(["member", "proxy"])(
+  "a %s closes the connections of a removed CA, but none while the file is half written",
+  { timeout: 120_000 },
+  async (kind) => {
+    const trusted = files.path("trusted.pem");
+    const both = files.read("ca.pem") + files.read("old-ca.pem");
+    writeFileSync(trusted, both);
+    const caFlag = `--trusted-ca-file=${trusted}`;
+    const [member] = (await startCluster(1, ...(kind === "member" ? [caFlag] : []))).members;
+    const endpoints = [secure(member.clientUrl)];
+    const keys = clientOfTest({ endpoints, tls: tlsOf("other") }).keyspace("");
+    await waitFor("the first write", () => keys.put("secret", "0"));
+    const flags = [...toMember, ...fileFlags("", "m1"), caFlag];
+    const proxy =
+      kind === "proxy" ? await startFront(scopeOfTest(), { program: "grpc-proxy", endpoints, flags }) : undefined;
+    const url = proxy === undefined ? endpoints[0] : `https://${proxy.address}`;
+    const { process } = proxy ?? member;
+    const watches = ["ca-direct", "ca-chained", "old-ca-direct", "old-ca-chained"].map(
+      (name) => new OpenWatch(connectTo(scopeOfTest(), url, { tls: tlsOf(name) }), { key: "secret" }),
+    );
+    await waitFor("the watches", () => watches.every(({ created }) => created));
+    const overHttp1 = connect({ host: "127.0.0.1", port: Number(new URL(url).port), ...tlsOf("old-ca-direct") });
+    scopeOfTest().defer(() => void overHttp1.destroy());
+    overHttp1.on("error", () => undefined).write("GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    await once(overHttp1, "data");
+    // Requests keep the connection from ending as idle.
+    const requests = setInterval(() => overHttp1.write("GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n"), 500);
+    scopeOfTest().defer(() => clearInterval(requests));
+    const expectEvents = async (...counts: number[]): Promise<void> => {
+      await pause(1500);
+      await keys.put("secret", "1");
+      await expect.poll(() => watches.map(({ revisions }) => revisions.length)).toEqual(counts);
+    };
+
+    writeFileSync(trusted, "");
+    await process.waitForOutput(/it is empty/);
+    await expectEvents(1, 1, 1, 1);
+    writeFileSync(trusted, both.slice(0, -200));
+    await process.waitForOutput(/ends within a certificate/);
+    await expectEvents(2, 2, 2, 2);
+    expect(overHttp1.destroyed).toBe(false);
+
+    files.replace("trusted.pem", "renewed-ca.pem");
+    await process.waitForOutput(/closing the connections of a certificate whose CA was removed/);
+    await expectEvents(3, 3, 2, 2);
+    expect([...watches.map(({ ended }) => Boolean(ended)), overHttp1.destroyed]).toEqual([
+      false,
+      false,
+      true,
+      true,
+      true,
+    ]);
   },
 );
 

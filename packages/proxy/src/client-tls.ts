@@ -47,10 +47,16 @@ export async function openClientTls(settings: ClientTlsSettings, logger: Logger)
     const files = new TlsFiles(names, { versions, verifies: trustedCaFile !== "", events });
     const material: TlsPolicy["material"] = () => files.current();
     // The proxy would accept new calls during a grace period.
-    const revoked = new RevokedConnections({ crlFile, material, logger, close: (socket) => socket.destroy() });
+    const revoked = new RevokedConnections({
+      crlFile,
+      trustedCaFile,
+      material,
+      logger,
+      close: (socket) => socket.destroy(),
+    });
     return {
       material,
-      ...(crlFile !== "" && { follow: revoked.follow }),
+      ...((crlFile !== "" || trustedCaFile !== "") && { follow: revoked.follow }),
       requireClientCertificate: trustedCaFile !== "",
       allowedCommonNames: [],
       allowedHostnames: [],

@@ -3,8 +3,8 @@ import { statSync } from "node:fs";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { errorText } from "@quorate/base";
 import { readBytes } from "../small-files.ts";
-import { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
-import type { CertificateInUse, TlsMaterial, TlsVersions } from "./policy.ts";
+import { endsInBlock, keyPairProblem, parseCertificates, pemText } from "./pem.ts";
+import type { CertificateInUse, TlsMaterial, TlsVersions, TrustedCas } from "./policy.ts";
 import { dropsNamedCa, lacksNamedCa, missingCaText } from "./renewed-ca.ts";
 import { parseRevocationLists, type RevocationList } from "./revocation-list.ts";
 import { systemCaFile } from "./system-cas.ts";
@@ -82,6 +82,14 @@ export function parsed<T>(file: string, parse: (bytes: Buffer) => T): T {
 
 function certificatesIn(file: string): CertificateInUse[] {
   return parsed(file, (bytes) => parseCertificates(pemText(bytes))).map((certificate) => ({ file, certificate }));
+}
+
+function readCas(file: string): TrustedCas & { readonly text: string } {
+  const stamp = stampOf(file);
+  return parsed(file, (bytes) => {
+    const text = pemText(bytes);
+    return { text, stamp, certificates: parseCertificates(text), isTruncated: endsInBlock(text) };
+  });
 }
 
 const fromFile = (all: readonly CertificateInUse[], file: string): X509Certificate[] =>
@@ -204,25 +212,30 @@ export class TlsFiles {
 
   #readCertificates(previous: readonly CertificateInUse[]): Omit<TlsMaterial, "revoked"> {
     const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = this.#names;
-    const named = [certFile, clientCertFile, trustedCaFile].filter((path) => path !== "");
-    const certificates = named.flatMap(certificatesIn);
+    const own = [certFile, clientCertFile].filter((path) => path !== "").flatMap(certificatesIn);
+    const cas = trustedCaFile === "" ? undefined : readCas(trustedCaFile);
+    const certificates = own.concat(
+      cas?.certificates.map((certificate) => ({ file: trustedCaFile, certificate })) ?? [],
+    );
     this.#checkCas(certificates, previous);
-    const server = this.#contextOptions(certFile, keyFile);
-    const client = clientCertFile === "" ? server : this.#contextOptions(clientCertFile, clientKeyFile);
+    const ca = cas?.text ?? (this.#caFile === "" ? undefined : pemText(read(this.#caFile)));
+    const server = this.#contextOptions(certFile, keyFile, ca);
+    const client = clientCertFile === "" ? server : this.#contextOptions(clientCertFile, clientKeyFile, ca);
     const serverContext = contextOf(server, certFile, keyFile);
     return {
       server,
       serverContext,
       clientContext: client === server ? serverContext : contextOf(client, clientCertFile, clientKeyFile),
       certificates,
+      cas,
     };
   }
 
-  #contextOptions(certFile: string, keyFile: string): SecureContextOptions {
+  #contextOptions(certFile: string, keyFile: string, ca: string | undefined): SecureContextOptions {
     return {
       ...contextDefaults(this.#versions),
       ...(certFile === "" ? {} : readPair(certFile, keyFile)),
-      ...(this.#caFile === "" ? {} : { ca: pemText(read(this.#caFile)) }),
+      ...(ca === undefined ? {} : { ca }),
     };
   }
 }

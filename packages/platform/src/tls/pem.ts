@@ -50,6 +50,13 @@ export function parseCertificates(text: string): X509Certificate[] {
   }
 }
 
+/** Tells whether a file ends within a block. OpenSSL reads the blocks before it without an error. */
+export function endsInBlock(text: string): boolean {
+  const rest = text.split(/-----END [A-Z0-9 ]+-----/).at(-1) ?? "";
+  const lastLine = rest.slice(rest.lastIndexOf("\n") + 1).trimStart();
+  return /^\s*-----BEGIN /m.test(rest) || (lastLine !== "" && "-----BEGIN ".startsWith(lastLine));
+}
+
 function missingBlock(input: "certificate" | "key", text: string): string {
   const what = text.includes("-----BEGIN ") ? `a ${input === "key" ? "private key" : input}` : "any PEM data";
   return `tls: failed to find ${what} in ${input} input${otherContent(text)}`;

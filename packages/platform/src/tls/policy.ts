@@ -11,6 +11,15 @@ export interface CertificateInUse {
   readonly certificate: X509Certificate;
 }
 
+/** The content of the file of trusted CAs. */
+export interface TrustedCas {
+  readonly certificates: readonly X509Certificate[];
+  /** The `stampOf` the file before it was read. */
+  readonly stamp: string;
+  /** The file ends within a certificate, so it may lack CAs that its writer means to keep. */
+  readonly isTruncated: boolean;
+}
+
 /** The certificates, keys and revocation list that are in force. */
 export interface TlsMaterial {
   /** Certificate, key and CAs for listeners. */
@@ -28,6 +37,8 @@ export interface TlsMaterial {
   refusalOf?(certificate: X509Certificate): string | undefined;
   /** All certificates of the configured files, without those of the operating system. */
   readonly certificates: readonly CertificateInUse[];
+  /** Undefined without a file of trusted CAs. */
+  readonly cas?: TrustedCas | undefined;
 }
 
 /** How the client ports or the peer ports authenticate themselves, and which certificates they accept. */

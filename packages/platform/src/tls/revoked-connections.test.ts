@@ -25,7 +25,12 @@ function setUp() {
   files.replace("in-use.crl", "none.der");
   const policy = files.policy("own", { crl: "in-use.crl" });
   const log = vi.fn();
-  const { follow } = new RevokedConnections({ crlFile, material: () => policy.material(), logger: { log } });
+  const { follow } = new RevokedConnections({
+    crlFile,
+    trustedCaFile: "",
+    material: () => policy.material(),
+    logger: { log },
+  });
   const open = (name, material = policy.material()) => {
     const socket = Object.assign(new EventEmitter(), { destroy: vi.fn(() => socket.emit("close")) });
     follow({ socket, certificate: new X509Certificate(files.read(`${name}.pem`)), material, isDialled: false });

@@ -96,10 +96,13 @@ class PolicyMaker {
     }
     logStart(this.#logger, portKind, this.#config, tls);
     const { crlFile } = tls;
+    // Members keep their connections, so that a CA which is removed too early does not end the quorum at once.
+    const trustedCaFile = portKind === "client" ? tls.trustedCaFile : "";
     const material: TlsPolicy["material"] = () => files.current();
+    const { follow } = new RevokedConnections({ crlFile, trustedCaFile, material, logger: this.#logger });
     return {
       material,
-      ...(crlFile !== "" && { follow: new RevokedConnections({ crlFile, material, logger: this.#logger }).follow }),
+      ...((crlFile !== "" || trustedCaFile !== "") && { follow }),
       areFilesRefused: () => files.isRefused,
       requireClientCertificate,
       allowedCommonNames: tls.allowedCommonNames,
