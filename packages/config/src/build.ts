@@ -54,9 +54,17 @@ export function authToken(v: FlagValues): AuthToken {
   return { kind, options };
 }
 
+/** Returns what the operator has chosen for the gate `LeaseCheckpoint`. Undefined if that is left to its default. */
+function chosenCheckpoints(v: FlagValues): boolean | undefined {
+  const given = v.gates("feature-gates");
+  return given.get("LeaseCheckpoint") ?? given.get("AllAlpha");
+}
+
 function gates(v: FlagValues): Record<FeatureGate, boolean> {
   const given = v.gates("feature-gates");
   const result = new Map(featureGates);
+  // Such flags may be shared with members of etcd, so they mean the same as there.
+  if (chosenCheckpoints(v) !== undefined) result.set("LeaseCheckpoint", false).set("LeaseCheckpointPersist", false);
   for (const [stage, members] of stageGates) {
     result.set(stage, given.get(stage) === true);
     if (given.get(stage) !== true) continue;
@@ -201,6 +209,7 @@ export function buildConfig(v: FlagValues): ServerConfig {
     downgradeCheckTimeMs: v.number("downgrade-check-time"),
     bootstrapDefragThresholdMegabytes: v.number("bootstrap-defrag-threshold-megabytes"),
     featureGates: gates(v),
+    areLeaseCheckpointsRequested: chosenCheckpoints(v) === true,
     forceNewCluster: v.bool("force-new-cluster"),
     jumpRevision: v.bool("jump-revision"),
     bootstrapsWithMajority: v.bool("bootstrap-with-majority"),

@@ -138,6 +138,8 @@ export interface ServerConfig {
   readonly downgradeCheckTimeMs: number;
   readonly bootstrapDefragThresholdMegabytes: number;
   readonly featureGates: Readonly<Record<FeatureGate, boolean>>;
+  /** The operator has turned the gate `LeaseCheckpoint` on, so that it also applies next to members of etcd. */
+  readonly areLeaseCheckpointsRequested: boolean;
   readonly unsafeNoFsync: boolean;
   readonly forceNewCluster: boolean;
   readonly jumpRevision: boolean;

@@ -77,6 +77,31 @@ describe("the configuration", () => {
     expect(message).toContain(text);
   });
 
+  const olderGate = "--experimental-enable-lease-checkpoint";
+
+  test.each([
+    [[], [true, true, false]],
+    [["--feature-gates=LeaseCheckpoint=false"], [false, false, false]],
+    [["--feature-gates=LeaseCheckpointPersist=false"], [true, false, false]],
+    [["--feature-gates=LeaseCheckpointPersist=true"], [true, true, false]],
+    [["--feature-gates=LeaseCheckpoint=true"], [true, false, true]],
+    [["--feature-gates=LeaseCheckpoint=true,LeaseCheckpointPersist=true"], [true, true, true]],
+    [["--feature-gates=AllAlpha=true"], [true, true, true]],
+    [["--feature-gates=AllAlpha=false"], [false, false, false]],
+    [["--feature-gates=AllAlpha=true,LeaseCheckpoint=false"], [false, true, false]],
+    [[olderGate], [true, false, true]],
+    [[`${olderGate}=false`], [false, false, false]],
+    [[`${olderGate}-persist=false`], [true, false, false]],
+    [
+      [olderGate, `${olderGate}-persist`],
+      [true, true, true],
+    ],
+  ])("with the flags %j, lease checkpoints are on, stored and requested: %j", (flags, expected) => {
+    const { featureGates, areLeaseCheckpointsRequested } = config(flags);
+    const { LeaseCheckpoint, LeaseCheckpointPersist } = featureGates;
+    expect([LeaseCheckpoint, LeaseCheckpointPersist, areLeaseCheckpointsRequested]).toEqual(expected);
+  });
+
   test("the feature gates of etcd 3.7 are accepted", () => {
     const gates = "--feature-gates=FastLeaseKeepAlive=false,PriorityRequest=true,InitialCorruptCheck=true";
     expect(config([gates]).featureGates.InitialCorruptCheck).toBe(true);

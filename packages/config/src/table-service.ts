@@ -116,8 +116,8 @@ export const featureGates: ReadonlyMap<string, boolean> = new Map([
   ["InitialCorruptCheck", false],
   ["CompactHashCheck", false],
   ["TxnModeWriteWithSharedBuffer", true],
-  ["LeaseCheckpoint", false],
-  ["LeaseCheckpointPersist", false],
+  ["LeaseCheckpoint", true],
+  ["LeaseCheckpointPersist", true],
   ["SetMemberLocalAddr", false],
 ]);
 

@@ -47,7 +47,7 @@ describe("checks before anything starts", () => {
     [["--cipher-suites", "foo"], 'unexpected TLS cipher suite "foo"'],
     [["--compact-hash-check-time", "0s"], "--compact-hash-check-time must be >0 (set to 0s)"],
     [
-      ["--feature-gates", "LeaseCheckpointPersist=true"],
+      ["--feature-gates", "LeaseCheckpoint=false,LeaseCheckpointPersist=true"],
       "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint",
     ],
     [

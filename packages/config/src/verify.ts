@@ -110,8 +110,10 @@ function features(v: FlagValues, report: Report): void {
     report("--auto-compaction-mode", `unknown auto-compaction-mode ${quoteSetting(mode)}`);
   }
   const gates = v.gates("feature-gates");
-  const on = (name: string): boolean => gates.get(name) ?? gates.get("AllAlpha") ?? false;
-  if (on("LeaseCheckpointPersist") && !on("LeaseCheckpoint")) {
+  if (
+    gates.get("LeaseCheckpointPersist") === true &&
+    (gates.get("LeaseCheckpoint") ?? gates.get("AllAlpha")) === false
+  ) {
     const text = "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint";
     report("--feature-gates", text);
   }

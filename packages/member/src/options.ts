@@ -26,8 +26,11 @@ export interface MemberOptions extends StorageOptions, ProfileOptions {
   readonly leasesMax?: number;
   readonly requestBytesMax: number;
   readonly txnOpsMax: number;
-  /** The leader sends the remaining time of long leases to the other members. Default: false. */
-  readonly leaseCheckpoints?: boolean;
+  /**
+   * The leader sends the remaining time of long leases to the other members. With `without-etcd`, it does so only while no
+   * member runs etcd, or is about to. Default: false.
+   */
+  readonly leaseCheckpoints?: boolean | "without-etcd";
   /** How often the leader looks whether a downgrade is complete. Undefined or 0: never. */
   readonly downgradeCheckMs?: number;
   /** Interval of the checkpoints of leases. Only longer leases have checkpoints. Default: 5 minutes. */

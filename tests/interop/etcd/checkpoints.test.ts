@@ -8,7 +8,7 @@ import { toLeaseId, toMemberId } from "@quorate/base";
 import { encodeMessage, EntryType, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { encodeRaftRequest, RequestKind } from "@quorate/state";
 import { afterEach, describe, expect, test } from "vitest";
-import { Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
+import { ctlOk, pause, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
 import { grant, timeToLive, newId, renewals } from "../diff/lease-calls.ts";
 import { TestServer } from "../diff/versions.ts";
 import { haveAllEtcds, haveCtl, quickMemberChanges, transferLeadership } from "./support.ts";
@@ -154,6 +154,72 @@ describe.skipIf(!haveCtl || !haveAllEtcds)("lease checkpoints", () => {
         await makeLeader(next);
         expect(await leftOf(theirs, id), `${next.name} leads after the restart`).toBe(persist ? "checkpoint" : "all");
       }
+    },
+  );
+
+  test("etcd renews a lease only for the time of its checkpoint, unless it has the gates that the manual advises", async () => {
+    const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1 });
+    const server = await runWith(cluster, "quorate", []);
+    const id = newId();
+    await grant(server, id, granted);
+    await checkpoint(server, id);
+    const left = [];
+    for (const flags of [[], gates("etcd-3.6", true)]) {
+      const etcd = await runWith(cluster, "etcd-3.6", flags);
+      expect((await renewals(etcd).ask({ id })).ttl).toBe(granted);
+      left.push(await leftOf(etcd, id));
+    }
+    expect(left).toEqual(["checkpoint", "all"]);
+  });
+
+  test.each(["etcd-3.5", "etcd-3.6", "etcd-3.7"])(
+    "a member that returns to %s with default flags gives a renewed lease its whole time, and the hashes agree",
+    async (program) => {
+      const flags = [quickMemberChanges];
+      const cluster = await ServerCluster.start(scope, { program: "quorate", members: 2, flags });
+      const [first, second] = cluster.members as [ServerMember, ServerMember];
+      const ours = await TestServer.at(scope, cluster, first);
+      await makeLeader(ours);
+      await expect.poll(() => clusterVersion(ours), { timeout: 20_000 }).toBe("3.6.0");
+      const id = newId();
+      await grant(ours, id, granted);
+      await checkpoint(ours, id);
+      await makeLeader(await TestServer.at(scope, cluster, second));
+      expect(await leftOf(ours, id)).toBe("checkpoint");
+      await makeLeader(ours);
+      if (program === "etcd-3.5") {
+        await ctlOk(["downgrade", "enable", "3.5"], { program: "etcdctl-3.6", endpoints: [first.clientUrl] });
+        const version = ["endpoint", "status", "-w=fields"];
+        const status = () => ctlOk(version, { program: "etcdctl-3.6", endpoints: [second.clientUrl] });
+        await expect.poll(status, { timeout: 30_000 }).toContain('"StorageVersion" : "3.5.0"');
+      }
+      await second.stop();
+      second.program = program;
+      second.start();
+      await cluster.ready();
+      const theirs = await TestServer.at(scope, cluster, second);
+      // With two members, the stop has ended the term, and either member may have won the election.
+      await makeLeader(ours);
+      await pause(1000);
+      for (const next of [theirs, ours]) {
+        await makeLeader(next);
+        await renewals(next).ask({ id });
+        expect(await leftOf(next, id), `${next.name} leads`).toBe("all");
+      }
+      const hashes = await ctlOk(["endpoint", "hashkv"], { endpoints: cluster.endpoints });
+      expect(
+        new Set(
+          hashes
+            .trim()
+            .split("\n")
+            .map((line) => line.split(", ")[1]),
+        ).size,
+      ).toBe(1);
+      await second.stop();
+      second.start();
+      await cluster.ready();
+      await makeLeader(theirs);
+      expect(await leftOf(theirs, id), "after a restart").toBe("all");
     },
   );
 });

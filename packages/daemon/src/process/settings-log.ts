@@ -36,10 +36,14 @@ function discovery({ discovery: d }: ServerConfig): Record<string, string | bool
   };
 }
 
-/** Returns the feature gates that differ from their defaults. */
-const changedGates = ({ featureGates: gates }: ServerConfig): string =>
+/** Returns the feature gates that differ from their defaults. Requested lease checkpoints appear as in etcd. */
+const changedGates = ({ featureGates: gates, areLeaseCheckpointsRequested }: ServerConfig): string =>
   Object.entries(gates)
-    .filter(([name, isOn]) => isOn !== (featureGates.get(name) ?? false))
+    .filter(([name, isOn]) =>
+      areLeaseCheckpointsRequested && name.startsWith("LeaseCheckpoint")
+        ? isOn
+        : isOn !== (featureGates.get(name) ?? false),
+    )
     .map(([name, isOn]) => `${name}=${isOn}`)
     .sort()
     .join(",");

@@ -97,3 +97,17 @@ test("the first renewal after a change of the leader clears checkpoints that onl
   await Promise.resolve();
   expect([first.isDone, second.isDone, setup.log.length]).toEqual([true, true, 0]);
 });
+
+test("a withdrawal also clears a checkpoint that is not applied yet, and is repeated only after a failure", () => {
+  const { checkpoints, log, lease } = new CheckpointTest();
+  const leases = { all: () => [lease].values() };
+  checkpoints.add({ id, endMs: 300_000 });
+  checkpoints.send(0);
+  checkpoints.add({ id, endMs: 200_000 });
+  for (let i = 0; i < 2; i++) checkpoints.withdraw(leases);
+  expect(log.map(({ remainingTtl }) => remainingTtl)).toEqual([300, 0]);
+  log[1].waiter.fail(new Error("timeout"));
+  checkpoints.withdraw(leases);
+  checkpoints.send(0);
+  expect(log.map(({ remainingTtl }) => remainingTtl)).toEqual([300, 0, 0]);
+});

@@ -1,6 +1,6 @@
 import { encodeLeaseCheckpointRequest } from "@quorate/api";
 import { IdMap, type LeaseId } from "@quorate/base";
-import type { LeaseState, ApplyResult } from "@quorate/state";
+import type { Leases, LeaseState, ApplyResult } from "@quorate/state";
 import type { MemberOptions } from "../options.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
 
@@ -8,6 +8,8 @@ import type { Waiter } from "../requests/pending-proposals.ts";
 const intervalMsDefault = 5 * 60_000;
 /** Maximum number of leases in one request. */
 const leasesMax = 1000;
+/** Maximum number of leases that one call of `withdraw` looks at. */
+const searchedMax = 20_000;
 /** Stands for the request of an earlier leader. Own requests count from 1. */
 const inherited = 0;
 
@@ -36,13 +38,15 @@ export class LeaseCheckpoints {
   /** Leases with a checkpoint that only other members may know, and the number of the request that contained it. */
   #uncertain: IdMap<LeaseId, number> = new IdMap();
   #serial = 0;
+  /** The leases that `withdraw` has not looked at yet. */
+  #toWithdraw: Iterator<LeaseState> | undefined;
 
   /** @param propose proposes a `LeaseCheckpointRequest` in the leader's term, in the order of the calls. */
   constructor(
-    { leaseCheckpoints, leaseCheckpointMs }: Pick<MemberOptions, "leaseCheckpoints" | "leaseCheckpointMs">,
+    { leaseCheckpoints = false, leaseCheckpointMs }: Pick<MemberOptions, "leaseCheckpoints" | "leaseCheckpointMs">,
     propose: (body: Uint8Array, waiter: Waiter<ApplyResult>) => void,
   ) {
-    this.#intervalMs = leaseCheckpoints === true ? (leaseCheckpointMs ?? intervalMsDefault) : 0;
+    this.#intervalMs = leaseCheckpoints === false ? 0 : (leaseCheckpointMs ?? intervalMsDefault);
     this.#propose = propose;
   }
 
@@ -73,10 +77,12 @@ export class LeaseCheckpoints {
   clear(): void {
     this.#due = [];
     this.#uncertain = new IdMap();
+    this.#toWithdraw = undefined;
   }
 
   /** Proposes the checkpoints that are due. */
   send(nowMs: number): void {
+    this.#toWithdraw = undefined;
     if (this.#due.length === 0) return;
     const checkpoints = this.#due
       .splice(0, leasesMax)
@@ -92,6 +98,25 @@ export class LeaseCheckpoints {
     };
     // After a failure it may still be applied.
     this.#propose(encodeLeaseCheckpointRequest({ checkpoints }), { settle, fail: () => undefined });
+  }
+
+  /** Call this instead of `send` while there must be no checkpoints. Each call clears some of the existing ones. */
+  withdraw(leases: Pick<Leases, "all">): void {
+    this.#due = [];
+    this.#toWithdraw ??= leases.all();
+    const checkpoints = [];
+    for (let i = 0; i < searchedMax && checkpoints.length < leasesMax; i++) {
+      const next = this.#toWithdraw.next();
+      if (next.done === true) break;
+      const { id, remainingTtlSeconds } = next.value;
+      const isProposed = (this.#uncertain.get(id) ?? inherited) !== inherited;
+      if (remainingTtlSeconds > 0 || isProposed) checkpoints.push({ id, remainingTtl: 0 });
+    }
+    if (checkpoints.length === 0) return;
+    const fail = (): void => {
+      this.#toWithdraw = undefined;
+    };
+    this.#propose(encodeLeaseCheckpointRequest({ checkpoints }), { settle: () => undefined, fail });
   }
 
   #onApplied(id: LeaseId, serial: number | undefined): void {

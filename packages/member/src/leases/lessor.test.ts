@@ -156,6 +156,27 @@ describe("leases", () => {
     expect(leaderOf(cluster).stateMachine.leases.get(id)?.remainingTtlSeconds).toBe(0);
   });
 
+  test("default checkpoints go on while a member is down, but are withdrawn each time that one runs etcd", async () => {
+    const overrides = { leaseCheckpoints: "without-etcd", leaseCheckpointMs: 1000 };
+    const cluster = await MemoryCluster.start(3, { overrides });
+    const leader = leaderOf(cluster);
+    const stored = async (): Promise<boolean[]> => {
+      await cluster.clock.advance(1500);
+      return cluster.up().map(({ stateMachine }) => stateMachine.leases.get(id).remainingTtlSeconds > 0);
+    };
+    cluster.kill(cluster.nameOf(followerOf(cluster)));
+    await grant(cluster, leader, 1000);
+    for (let round = 0; round < 2; round++) {
+      expect(await stored()).toEqual([true, true]);
+      const peer = leader.identity.peer.bind(leader.identity);
+      const etcd = vi.spyOn(leader.identity, "peer").mockImplementation((one) => ({ ...peer(one), trust: "etcd" }));
+      expect(await stored()).toEqual([false, false]);
+      const { lastIndex } = leader;
+      expect([await stored(), leader.lastIndex]).toEqual([[false, false], lastIndex]);
+      etcd.mockRestore();
+    }
+  });
+
   test("a renewed lease has its full time on the next leader, even if a checkpoint was not applied yet at the renewal", async () => {
     const cluster = await MemoryCluster.start(3, { overrides: { leaseCheckpoints: true, leaseCheckpointMs: 1000 } });
     const leader = leaderOf(cluster);

@@ -10,6 +10,7 @@ import {
   RequestKind,
 } from "@quorate/state";
 import type { MemberContext } from "../context.ts";
+import { mayEtcdLead } from "./etcd-members.ts";
 import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { LeaseClock } from "./lease-clock.ts";
 import { PendingRevocations } from "./pending-revocations.ts";
@@ -223,7 +224,10 @@ export class Lessor implements LeaseListener {
     }
     this.#revokesLeft = Math.ceil((revokesPerSecondMax * this.#context.options.heartbeatMs) / 1000);
     this.#checkPassed();
-    this.#checkpoints.send(this.#time.nowMs);
+    const { options, storage } = this.#context;
+    if (options.leaseCheckpoints === "without-etcd" && mayEtcdLead(this.#context))
+      this.#checkpoints.withdraw(storage.stateMachine.leases);
+    else this.#checkpoints.send(this.#time.nowMs);
   }
 
   /** Revokes ended leases, up to the limit, and moves renewed ones to later buckets. */

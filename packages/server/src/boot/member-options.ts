@@ -80,7 +80,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     leasesMax: Math.floor(Math.min(heapBytesMax(), config.memoryLimitBytes) / heapBytesPerLease),
     requestBytesMax: config.maxRequestBytes,
     txnOpsMax: config.maxTxnOps,
-    leaseCheckpoints: config.featureGates.LeaseCheckpoint,
+    leaseCheckpoints: config.areLeaseCheckpointsRequested || (config.featureGates.LeaseCheckpoint && "without-etcd"),
     leaseCheckpointPersist: config.featureGates.LeaseCheckpointPersist,
     learnersMax: config.maxLearners,
     strictReconfigCheck: config.strictReconfigCheck,
