@@ -1,20 +1,35 @@
 import { expect, test } from "vitest";
 import { runInOwnProcess } from "../../../tests/support/own-process.ts";
 import { isCollectionDue } from "./garbage-limit.ts";
+import { anonymousBytes, residentBytes } from "./process-facts.ts";
 
 const mib = 2 ** 20;
 
 test.each([
-  ["below two thirds of the limit", 341, 80, 200, false],
-  ["garbage within a quarter of what is left", 352, 80, 40, false],
-  ["more garbage than that", 352, 80, 41, true],
+  ["more than 128 MiB left", 383, 80, 200, false],
+  ["less left, and garbage within a 32nd of the limit", 384, 80, 16, false],
+  ["more garbage than that", 384, 80, 17, true],
   ["a 32nd of the limit, although nothing is left", 600, 80, 16, false],
   ["more garbage than that, although nothing is left", 600, 80, 17, true],
   ["a heap that V8 marks in time, as under large puts alone", 500, 29, 200, false],
   ["a heap whose collection would take too long", 500, 193, 200, false],
-])("a process with 512 MiB decides on a pause for its garbage: %s", (_, resident, heap, grown, isDue) => {
-  const facts = { residentBytes: resident * mib, heapBytes: heap * mib, grownBytes: grown * mib };
+])("a process with 512 MiB decides on a pause for its garbage: %s", (_, used, heap, grown, isDue) => {
+  const facts = { usedBytes: used * mib, heapBytes: heap * mib, grownBytes: grown * mib };
   expect(isCollectionDue({ limitBytes: 512 * mib, ...facts })).toBe(isDue);
+});
+
+test.each([
+  [256, 159, false],
+  [256, 160, true],
+  [4096, 3900, false],
+  [4096, 4000, true],
+])("a process with %d MiB that uses %d MiB, and has much garbage, pauses: %s", (limit, used, isDue) => {
+  const facts = { limitBytes: limit * mib, usedBytes: used * mib, heapBytes: 80 * mib, grownBytes: 200 * mib };
+  expect(isCollectionDue(facts)).toBe(isDue);
+});
+
+test.runIf(process.platform === "linux")("the used memory leaves out the pages of Node's program", () => {
+  expect(residentBytes() - anonymousBytes()).toBeGreaterThan(10 * mib);
 });
 
 test("the running Node frees old buffers near the memory limit, long before V8 would", () => {

@@ -13,14 +13,13 @@ import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
 import { collectGarbage } from "./collector.ts";
 import { isFullCollection } from "./load-level.ts";
-import { residentBytes } from "./process-facts.ts";
+import { anonymousBytes } from "./process-facts.ts";
 
-/** Below this part of its limit, the process has room for the garbage that V8 leaves. */
-const roomyPart = 2 / 3;
-/** Garbage may take this part of the memory that is left. */
-const garbagePart = 1 / 4;
-/** It may always take this part of the limit, so that some work is done between two collections. */
-const garbagePartMin = 1 / 32;
+/** With this much free memory, or with this part of a small limit, the process has room for the garbage that V8 leaves. */
+const roomyBytes = 128 * 1024 ** 2;
+const roomyPart = 3 / 8;
+/** Garbage may take this part of the limit, so that some work is done between two collections. */
+const garbagePart = 1 / 32;
 /** V8 marks a smaller heap in time. A member with few clients has about 22 MiB, because its keys are outside the heap. */
 const heapBytesMin = 30 * 1024 ** 2;
 /** With a larger heap, the pause could cause an election. */
@@ -28,23 +27,22 @@ const heapBytesMax = 192 * 1024 ** 2;
 
 export interface MemoryFacts {
   readonly limitBytes: number;
-  readonly residentBytes: number;
+  /** The memory that the kernel cannot drop. */
+  readonly usedBytes: number;
   /** The heap after the last full collection. */
   readonly heapBytes: number;
   /** By how much the heap and the buffers exceed their lowest size since the last pause. */
   readonly grownBytes: number;
 }
 
-const mayPause = ({ limitBytes, residentBytes, heapBytes }: Omit<MemoryFacts, "grownBytes">): boolean =>
-  residentBytes >= limitBytes * roomyPart && heapBytes >= heapBytesMin && heapBytes <= heapBytesMax;
+const mayPause = ({ limitBytes, usedBytes, heapBytes }: Omit<MemoryFacts, "grownBytes">): boolean =>
+  limitBytes - usedBytes <= Math.min(roomyBytes, limitBytes * roomyPart) &&
+  heapBytes >= heapBytesMin &&
+  heapBytes <= heapBytesMax;
 
 /** Tells whether the process must pause for a full collection. */
-export function isCollectionDue(facts: MemoryFacts): boolean {
-  const { limitBytes, residentBytes, grownBytes } = facts;
-  return (
-    mayPause(facts) && grownBytes > Math.max((limitBytes - residentBytes) * garbagePart, limitBytes * garbagePartMin)
-  );
-}
+export const isCollectionDue = (facts: MemoryFacts): boolean =>
+  mayPause(facts) && facts.grownBytes > facts.limitBytes * garbagePart;
 
 function allocated(): { readonly heapBytes: number; readonly bytes: number } {
   const { used_heap_size, external_memory } = getHeapStatistics();
@@ -52,12 +50,12 @@ function allocated(): { readonly heapBytes: number; readonly bytes: number } {
 }
 
 /**
- * Reads the resident memory after each collection of V8. Large buffers cause few of those, so near the limit, it also
+ * Reads the used memory after each collection of V8. Large buffers cause few of those, so near the limit, it also
  * counts the garbage in each turn of the event loop.
  */
 export function limitGarbage(limitBytes: number): void {
   let lowestBytes = allocated().bytes;
-  let facts = { limitBytes, residentBytes: 0, heapBytes: allocated().heapBytes };
+  let facts = { limitBytes, usedBytes: 0, heapBytes: allocated().heapBytes };
   let nextTurn: NodeJS.Immediate | undefined;
   const check = (): void => {
     const { bytes } = allocated();
@@ -74,7 +72,7 @@ export function limitGarbage(limitBytes: number): void {
   };
   new PerformanceObserver((list) => {
     const heapBytes = list.getEntries().some(isFullCollection) ? allocated().heapBytes : facts.heapBytes;
-    facts = { limitBytes, residentBytes: residentBytes() ?? 0, heapBytes };
+    facts = { limitBytes, usedBytes: anonymousBytes() ?? 0, heapBytes };
     check();
   }).observe({ type: "gc" });
 }

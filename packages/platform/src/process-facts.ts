@@ -61,6 +61,15 @@ function addressSpace(stat: string): number {
 /** Returns the resident memory of this process in bytes. Undefined on Linux without `/proc`, or without a free descriptor. */
 export const residentBytes = (): number | undefined => attempt(() => process.memoryUsage.rss());
 
+/**
+ * Returns the resident memory without the pages of files, such as Node's program, which the kernel can drop. Only Linux
+ * tells them apart. Undefined like `residentBytes`.
+ */
+export function anonymousBytes(): number | undefined {
+  const kib = attempt(() => /^RssAnon:\s+(\d+)/m.exec(read("/proc/self/status"))?.[1]);
+  return kib === undefined ? residentBytes() : Number(kib) * 1024;
+}
+
 /** False for the root of a rootless container, who is an ordinary user outside of it. */
 export const isRootOfHost = (): boolean =>
   process.geteuid?.() === 0 && attempt(() => /^ *0 +0 /m.test(read("/proc/self/uid_map"))) !== false;
