@@ -74,7 +74,7 @@ async function watchInJsonOverHttp2(url) {
   return () => [...text.matchAll(/"value":"(.*?)"/g)].map(([, value]) => atob(value));
 }
 
-/** Starts three members. All watches are at one follower, and their last response is older than a compaction. */
+/** Starts three members, with watches at one follower. The last response of a quiet one is older than a compaction. */
 async function watchedCluster() {
   const scope = scopeOfTest();
   const cluster = await ServerCluster.create(scope, { program });
@@ -86,17 +86,23 @@ async function watchedCluster() {
   const [follower, other] = cluster.members.filter((member) => member !== leader);
   const { clientUrl } = follower;
   const proxy = await startFront(scope, { program: "grpc-proxy", endpoints: [clientUrl] });
-  const watches = {
-    "python-etcd3": await watchInPython("python-etcd3", clientUrl),
-    "python-etcd3 at the proxy": await watchInPython("python-etcd3", proxy.address),
-    etcd3gw: await watchInPython("etcd3gw", clientUrl),
-    "JSON over HTTP/2": await watchInJsonOverHttp2(secure.endpoints[cluster.members.indexOf(follower)]),
-    Go: await watchInGo([clientUrl]),
-    "Go at the proxy": await watchInGo([proxy.address]),
+  const clients = {
+    "python-etcd3": () => watchInPython("python-etcd3", clientUrl),
+    "python-etcd3 at the proxy": () => watchInPython("python-etcd3", proxy.address),
+    etcd3gw: () => watchInPython("etcd3gw", clientUrl),
+    "JSON over HTTP/2": () => watchInJsonOverHttp2(secure.endpoints[cluster.members.indexOf(follower)]),
+    Go: () => watchInGo([clientUrl]),
+    "Go at the proxy": () => watchInGo([proxy.address]),
   };
+  const watches = {};
+  const openAll = (age) =>
+    Promise.all(Object.entries(clients).map(async ([name, open]) => (watches[`${name}, ${age}`] = await open())));
   const run = (...words) => waitFor("a command", () => ctlOk(words, { endpoints: [leader.clientUrl] }));
+  await openAll("quiet");
   for (const value of ["1", "2", "3"]) await run("put", "other", value);
   await run("compact", "4");
+  await ctlOk(["get", "k"], { endpoints: [clientUrl] });
+  await openAll("recent");
   const expectEverywhere = async (...values) => {
     const seen = () => Object.fromEntries(Object.entries(watches).map(([name, read]) => [name, read()]));
     const expected = Object.fromEntries(Object.keys(watches).map((name) => [name, values]));
@@ -106,7 +112,7 @@ async function watchedCluster() {
 }
 
 describe.skipIf(!havePython || !haveGoWatcher)("watches that their clients would lose", { timeout: 120_000 }, () => {
-  test.skipIf(!canTrace)("quiet and busy watches outlast fsyncs of 4.5 s at their follower", async () => {
+  test.skipIf(!canTrace)("watches outlast fsyncs of 4.5 s at their follower", async () => {
     const { follower, run, expectEverywhere } = await watchedCluster();
     const values = [];
     for (const round of ["first", "second"]) {
