@@ -1,6 +1,7 @@
 export { runAgent } from "./agent/agent.ts";
 export { AgentClock } from "./agent/agent-clock.ts";
 export { metricsText, newMetrics } from "./agent/metrics.ts";
+export { agentSecret } from "./agent/secret.ts";
 export { storedShortening } from "./agent/shortening.ts";
 export { BackupError } from "./errors.ts";
 export { type RevisionSpan, spansOf } from "./restore/coverage.ts";

@@ -1,11 +1,10 @@
 /** The timelines and segments in a store. */
-import { createHash } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { errorText, invariant } from "@quorate/base";
 import type { Decrypter, Encrypter } from "age-encryption";
 import { BackupError, isMissingFile, LockedSegmentError, SegmentError, StoreError } from "./errors.ts";
 import { decodeEvents, encodeEvents, type Events } from "./format/events.ts";
 import {
-  digestOf,
   type EventsFacts,
   type EventsSegment,
   type Timeline,
@@ -18,6 +17,7 @@ import {
   type Segment,
   type SnapshotFacts,
 } from "./format/names.ts";
+import { Marks, plainMarks } from "./format/marks.ts";
 import { SegmentListing, type ListingOptions } from "./format/listing.ts";
 import type { RetryWindow } from "./stores/s3-requests.ts";
 import { decrypterOf, encrypterOf, pack, unpack } from "./format/packing.ts";
@@ -32,6 +32,8 @@ const formatVersion = 1;
 export interface TargetOptions extends RetryWindow {
   /** Public keys of age, to which new segments are encrypted. */
   readonly recipients?: readonly string[];
+  /** For the marks of encrypted segments. The default is a random one. */
+  readonly secret?: Uint8Array | undefined;
   /** The content of a file with secret keys of age. */
   readonly identities?: string | undefined;
 }
@@ -54,18 +56,27 @@ export async function openTarget(
     recipients,
     encrypter,
     identities === undefined ? undefined : await decrypterOf(identities),
+    options.secret,
   );
 }
 
 export class BackupTarget {
   readonly store: ObjectStore;
   readonly recipients: readonly string[];
+  readonly marks: Marks;
   readonly #encrypter: Encrypter | undefined;
   readonly #decrypter: Decrypter | undefined;
 
-  constructor(store: ObjectStore, recipients: readonly string[] = [], encrypter?: Encrypter, decrypter?: Decrypter) {
+  constructor(
+    store: ObjectStore,
+    recipients: readonly string[] = [],
+    encrypter?: Encrypter,
+    decrypter?: Decrypter,
+    secret?: Uint8Array,
+  ) {
     this.store = store;
     this.recipients = recipients;
+    this.marks = encrypter === undefined ? plainMarks : new Marks(secret ?? randomBytes(32));
     this.#encrypter = encrypter;
     this.#decrypter = decrypter;
   }
@@ -147,9 +158,9 @@ export class BackupTarget {
       firstMs: first.atMs,
       last: last.revision,
       lastMs: last.atMs,
-      mark: digestOf(last.changes),
+      mark: this.marks.of(last.revision, last.changes),
     };
-    const content = encodeEvents(events);
+    const content = encodeEvents(events, this.#encrypter && randomBytes(16).toString("hex"));
     return {
       ...facts,
       path: await this.write(timeline, facts, [content], createHash("sha256").update(content).digest()),

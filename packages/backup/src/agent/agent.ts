@@ -123,14 +123,19 @@ class Agent {
       return await this.#act({ ...facts, overlap: await findOverlap(this.#context, clusterId, start.tail) });
     if (start.kind !== "continue") {
       const newest = facts.newest?.clusterId === clusterId ? facts.newest : undefined;
-      const known = { mayContinue: start.kind === "unsure", wasFollowing: this.#wasFollowing() };
+      const known = {
+        mayContinue: start.kind === "unsure",
+        wasFollowing: this.#wasFollowing(),
+        isAlike: facts.overlap === "alike",
+      };
       return await startWithSnapshot(this.#context, { head: facts.head, newest, next: start.timeline, ...known });
     }
     const base = baseOf(facts.newest);
     metrics.snapshot_timestamp_seconds = (base?.lastMs ?? 0) / 1000;
     metrics.snapshot_overdue = Number(facts.newest !== undefined && hasNote(facts.newest, "overdue", base?.lastMs));
     const earlier = tailBeforeGap(facts.newest?.segments ?? []);
-    const canFill = earlier !== undefined && (await findOverlap(this.#context, clusterId, earlier)) === "same";
+    const canFill =
+      earlier !== undefined && ["same", "alike"].includes(await findOverlap(this.#context, clusterId, earlier));
     return { clusterId, timeline: start.timeline, tail: canFill ? earlier : start.tail, base };
   }
 

@@ -6,8 +6,11 @@ import { revisionKey } from "@quorate/mvcc";
 import { expect, test } from "vitest";
 import { keyBucket, markAt, databaseTail } from "../format/database.ts";
 import { encodeChanges } from "../format/events.ts";
+import { Marks, plainMarks } from "../format/marks.ts";
 import { type Ancestry, ancestryByMarks, ancestryByRows, ancestryByStates, explainingJump } from "./ancestry.ts";
 import { extendSample, noSample, sampleOf } from "./row-sample.ts";
+
+const [own, other] = ["own", "other"].map((secret) => new Marks(Buffer.from(secret)));
 
 /**
  * From revision 2 on, `a` puts that key, and `-a` deletes it. `|` compacts. `^` is the jump of a recovery, and `~` is one
@@ -84,11 +87,11 @@ test.each([
     const backup = await databaseOf(saved);
     const snapshot = await databaseOf(live);
     const { last } = databaseTail(backup);
-    const tails = Array.from({ length: last }, (_, at) => ({ last: at + 1, lastMs: 0, mark: markAt(backup, at + 1) }));
-    expect([ancestryByRows(snapshot, backup, last), ancestryByMarks(snapshot, tails)].map(textOf)).toEqual([
-      rows,
-      marks,
-    ]);
+    expect(textOf(ancestryByRows(snapshot, backup, last))).toBe(rows);
+    for (const writer of [plainMarks, own]) {
+      const tails = Array.from({ length: last }, (_, at) => ({ last: at + 1, mark: markAt(backup, at + 1, writer) }));
+      expect(textOf(ancestryByMarks(snapshot, tails, noSample, own))).toBe(marks);
+    }
   },
 );
 
@@ -105,11 +108,27 @@ test.each([
   async (saved, live, ...expected) => {
     const backup = await databaseOf(saved);
     const snapshot = await databaseOf(live);
-    const tail = { ...databaseTail(backup), lastMs: 0 };
-    const samples = [sampleOf(backup, tail.last), noSample];
-    expect(samples.map((sample) => textOf(ancestryByMarks(snapshot, [tail], sample)))).toEqual(expected);
+    for (const writer of [plainMarks, own]) {
+      const tail = databaseTail(backup, writer);
+      const samples = [sampleOf(backup, tail.last, writer), noSample];
+      expect(samples.map((sample) => textOf(ancestryByMarks(snapshot, [tail], sample, own)))).toEqual(expected);
+    }
   },
 );
+
+test.each([
+  ["a b h h", "a b h h h", "continues"],
+  ["a b h h", "a b h h -a h |", "continues"],
+  ["a b", "a b ^ c", "jumped"],
+  ["a b c", "a b ^ x", "parted 3"],
+  ["a b h h", "a a h h h", "parted 1"],
+  ["a b h h", "u v w x y z |", "parted 1"],
+  ["a b h h", "a b h", "parted 1"],
+])("with %s from an agent with another secret, and %s in the cluster, the shapes say %s", async (saved, live, said) => {
+  const backup = await databaseOf(saved);
+  const tail = databaseTail(backup, other);
+  expect(textOf(ancestryByMarks(await databaseOf(live), [tail], sampleOf(backup, tail.last, other), own))).toBe(said);
+});
 
 test.each([
   ["a a a | a a | a", "a a ^", "parted 3"],
@@ -144,9 +163,15 @@ test("events give the same sample as a snapshot, and it ends after 1,000 rows", 
     revision: at + 2,
     changes: encodeChanges([{ isDeletion: false, row: database.batch.get(keyBucket, revisionKey(at + 2, 0, false)) }]),
   }));
-  const sample = [revisions.slice(0, 5), revisions.slice(5)].reduce(extendSample, { last: 1, sums: {} });
-  expect([sample.last, sample]).toEqual([1001, sampleOf(database, 1012)]);
-  expect(extendSample(sample, revisions.slice(-1))).toBe(sample);
+  const sample = [revisions.slice(0, 5), revisions.slice(5)].reduce((one, more) => extendSample(one, more, own), {
+    last: 1,
+    secretId: own.secretId,
+    sums: {},
+  });
+  expect([sample.last, sample]).toEqual([1001, sampleOf(database, 1012, own)]);
+  expect(extendSample(sample, revisions.slice(-1), own)).toBe(sample);
+  const plain = { last: 1, sums: {} };
+  expect(extendSample(plain, revisions, own)).toBe(plain);
 });
 
 test("two jumps without a write between them count as one", async () => {

@@ -5,9 +5,10 @@
 import type { Backend } from "@quorate/backend";
 import { emptyBytes, equalBytes, textOfBytes } from "@quorate/base";
 import { decodeKeyValue, isTombstoneKey, mainOf, revisionBound } from "@quorate/mvcc";
-import { compactedAt, keyBucket, markAt } from "../format/database.ts";
+import { changesAt, compactedAt, keyBucket } from "../format/database.ts";
+import { type Likeness, type Marks, plainMarks } from "../format/marks.ts";
 import { noMark, type Tail } from "../format/names.ts";
-import { noSample, rowPositionOf, type RowSample, rowChecksum } from "./row-sample.ts";
+import { noSample, rowPositionOf, type RowSample } from "./row-sample.ts";
 
 const newestKeysMax = 100_000;
 
@@ -69,40 +70,58 @@ export function explainingJump({ batch }: Backend, last: number): number | undef
 /** Returns the revisions of the oldest row, of the last one that fits the sample, and of the first one that contradicts it. */
 function compareSample(
   { batch }: Backend,
-  { last, sums }: RowSample,
+  { last, secretId, sums }: RowSample,
+  marks: Marks,
 ): Record<"oldest" | "shared" | "differing", number> {
   const cursor = batch.cursor(keyBucket);
   let oldest = Infinity;
   let shared = 1;
+  let hasFit = false;
   for (let has = cursor.first(); has; has = cursor.next()) {
     if (cursor.value.length === 0) continue;
     const revision = mainOf(cursor.key);
-    const sum = sums[rowPositionOf(cursor.key)];
+    const position = rowPositionOf(cursor.key);
+    const sum = sums[position];
+    const likeness = sum === undefined ? undefined : marks.compareRow(sum, secretId, position, cursor.value);
     oldest = Math.min(oldest, revision);
-    if (sum === rowChecksum(cursor.value)) shared = revision;
-    else if (sum !== undefined) return { oldest, shared: Math.min(shared, revision - 1), differing: revision };
-    else if (revision > last) break;
+    if (likeness === "different") return { oldest, shared: Math.min(shared, revision - 1), differing: revision };
+    if (likeness === undefined && revision > last) break;
+    if (likeness === "same") shared = revision;
+    hasFit ||= likeness !== undefined;
   }
   // A row that the sample lacks counts only if none fits, because a member may be late with a compaction.
-  return { oldest, shared, differing: shared === 1 && oldest <= last ? oldest : Infinity };
+  return { oldest, shared, differing: !hasFit && oldest <= last ? oldest : Infinity };
 }
 
-/** For a target that the agent cannot read. The names have the marks of some revisions. @param tails in order. */
-export function ancestryByMarks(snapshot: Backend, tails: readonly Tail[], sample: RowSample = noSample): Ancestry {
+/**
+ * For a target that the agent cannot read. The names have the marks of some revisions. What is only alike contradicts
+ * nothing, and does not count as shared.
+ *
+ * @param tails in order.
+ */
+export function ancestryByMarks(
+  snapshot: Backend,
+  tails: readonly Tail[],
+  sample: RowSample = noSample,
+  marks: Marks = plainMarks,
+): Ancestry {
   const last = tails.at(-1)?.last ?? 1;
   const compacted = compactedAt(snapshot);
   const jump = findJump(snapshot, last);
-  const rows = compareSample(snapshot, sample);
+  const rows = compareSample(snapshot, sample, marks);
   const marked = tails.filter(({ mark }) => mark !== noMark);
-  const fits = (tail: Tail): boolean => markAt(snapshot, tail.last) === tail.mark;
+  const likenessOf = (tail: Tail): Likeness | undefined => {
+    const changes = changesAt(snapshot, tail.last);
+    return changes && marks.compare(tail.mark, tail.last, changes);
+  };
   const differing = Math.min(
     rows.differing,
-    marked.find((tail) => tail.last > compacted && !fits(tail))?.last ?? Infinity,
+    marked.find((tail) => tail.last > compacted && (likenessOf(tail) ?? "different") === "different")?.last ?? Infinity,
   );
-  const byMark = marked.findLast((tail) => tail.last < differing && fits(tail))?.last ?? 1;
+  const byMark = marked.findLast((tail) => tail.last < differing && likenessOf(tail) === "same")?.last ?? 1;
   const proven = Math.max(byMark, Math.min(rows.shared, differing - 1, last));
   // Other rows at a compacted revision are no proof, because they may be the rest of a transaction.
-  const isInDoubt = (tail: Tail): boolean => ![noMark, tail.mark].includes(markAt(snapshot, tail.last));
+  const isInDoubt = (tail: Tail): boolean => likenessOf(tail) === "different";
   return {
     shared: jump === undefined ? proven : Math.min(jump.before, last),
     isRelated:

@@ -1,11 +1,12 @@
 /** What the agent does, as pure functions. */
 import type { ClusterHead } from "@quorate/keys";
+import type { Likeness } from "../format/marks.ts";
 import { type Timeline, timelineName, type Segment, type SnapshotFacts, type Tail } from "../format/names.ts";
 import { spansOf } from "../restore/coverage.ts";
 import { skewMsMax } from "../times.ts";
 
 /** What the cluster has at the last revision of the target. `unknown`: it is compacted, or did not arrive in time. */
-export type Overlap = "same" | "different" | "unknown";
+export type Overlap = Likeness | "unknown";
 
 export interface AgentStartFacts {
   /** The newest timeline of the target. */
@@ -37,7 +38,7 @@ export function decideAgentStart({ newest, head, acceptedClusterId, encrypts, ov
   if (isOther && acceptedClusterId !== head.clusterId) return { kind: "otherCluster", owner: newest.clusterId };
   if (tail.isEncrypted && !encrypts) return { kind: "needsEncryption" };
   if (isOther || head.revision < tail.last || overlap === "different") return newTimeline;
-  if (overlap === "unknown") return { kind: "unsure", timeline };
+  if (overlap === "unknown" || overlap === "alike") return { kind: "unsure", timeline };
   return overlap === "same" ? { kind: "continue", timeline: newest.name, tail } : { kind: "compare", tail };
 }
 

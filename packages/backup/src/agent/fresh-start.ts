@@ -4,13 +4,13 @@ import { ClientError, Status } from "@quorate/client";
 import { type ClusterHead, readHead } from "@quorate/keys";
 import { UnrestorableError } from "../errors.ts";
 import { compactedAt, withDatabase } from "../format/database.ts";
+import { jumpMark } from "../format/marks.ts";
 import type { Tail, Timeline } from "../format/names.ts";
 import { rebuild } from "../restore/rebuild.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
 import { type Ancestry, ancestryByMarks, ancestryByStates, type BackupAt, explainingJump } from "./ancestry.ts";
 import type { RecordingStart } from "./recording.ts";
-import { jumpMark } from "./revisions.ts";
 import { readSample } from "./row-sample.ts";
 import { type SnapshotDestination, saveSnapshot } from "./snapshots.ts";
 
@@ -24,6 +24,8 @@ export interface FreshStart {
   readonly mayContinue: boolean;
   /** The agent has followed `newest` until just now, so that needs no proof. */
   readonly wasFollowing: boolean;
+  /** The cluster has sent the last revision of `newest`, whose mark has another secret and the right shape. */
+  readonly isAlike: boolean;
 }
 
 async function findAncestry(context: AgentContext, outline: Timeline, path: string): Promise<Ancestry> {
@@ -45,7 +47,7 @@ async function findAncestry(context: AgentContext, outline: Timeline, path: stri
   const tails = timeline.segments.filter(({ last }) => last <= revision);
   return await withDatabase(path, "read", async (snapshot) => {
     const byStates = isReadable ? await ancestryByStates(snapshot, backupAt, revision) : undefined;
-    return byStates ?? ancestryByMarks(snapshot, tails, await readSample(target, timeline.name));
+    return byStates ?? ancestryByMarks(snapshot, tails, await readSample(target, timeline.name), target.marks);
   });
 }
 
@@ -55,11 +57,12 @@ type Interval =
   | { readonly kind: "jumped"; readonly to: number }
   | { readonly kind: "lost" };
 
-function intervalAfter(tail: Tail | undefined, { wasFollowing }: FreshStart, path: string): Promise<Interval> {
+function intervalAfter(tail: Tail | undefined, { wasFollowing, isAlike }: FreshStart, path: string): Promise<Interval> {
   return withDatabase(path, "read", (snapshot): Interval => {
     // No watch repeats the revision of a jump, so only this snapshot has shown that the timeline goes on from there.
     if (tail?.mark === jumpMark && !wasFollowing && compactedAt(snapshot) <= tail.last)
       return { kind: "readable", after: tail };
+    if (tail !== undefined && isAlike) return { kind: "readable", after: tail };
     const to = explainingJump(snapshot, tail?.last ?? 1);
     return to === undefined ? { kind: "lost" } : { kind: "jumped", to };
   });
@@ -74,10 +77,13 @@ export async function startWithSnapshot(context: AgentContext, start: FreshStart
       throw new ClientError(Status.unavailable, "the snapshot has come from a member that is not current", "");
     if (newest !== undefined) {
       const ancestry = await findAncestry(context, newest, path);
-      if (start.mayContinue && !ancestry.hasDiverged && (ancestry.isRelated || start.wasFollowing)) {
+      if (start.mayContinue && !ancestry.hasDiverged && (ancestry.isRelated || start.wasFollowing || start.isAlike)) {
         interval = await intervalAfter(newest.segments.at(-1), start, path);
         const lostFrom = (newest.segments.at(-1)?.last ?? 0) + 1;
-        return { timeline: newest.name, lostFrom, reason: "the cluster has not sent the last shipped revision" };
+        const reason = start.isAlike
+          ? "an agent with another secret has written the last segment"
+          : "the cluster has not sent the last shipped revision";
+        return { timeline: newest.name, lostFrom, reason };
       }
       await target.writeNote(newest.name, { kind: "parted", value: ancestry.shared });
       if (ancestry.jumpedTo !== undefined)

@@ -90,7 +90,10 @@ export class Recording {
     const { clusterId, timeline, tail } = this.position;
     let lateUpTo = (await readHead(client, signal)).revision;
     logger.log("info", "following the cluster", { history: timeline, revision: tail.last });
-    for await (const revisions of revisionsAfter(client, clusterId, tail, signal)) {
+    const onRepeated = (digest: string): void => {
+      this.#shipper.previous = digest;
+    };
+    for await (const revisions of revisionsAfter(this.#context, clusterId, tail, onRepeated)) {
       signal.throwIfAborted();
       const time = clock.read();
       const isUnsure = isInDoubt(time) || performance.now() - this.#followedMs > skewMsMax;

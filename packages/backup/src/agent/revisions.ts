@@ -1,17 +1,15 @@
 /** The revisions of a cluster, complete and without gaps, from one watch of all keys. */
 import { encodeKeyValue } from "@quorate/api";
-import { emptyBytes, hexId } from "@quorate/base";
+import { hexId } from "@quorate/base";
 import { type Client, ClientError, CompactedError, isTemporary, Status, type WatchEvent } from "@quorate/client";
 import { allKeys, isCompacted, isCompactedError } from "@quorate/keys";
 import { type RowChange, encodeChanges, type Recorded } from "../format/events.ts";
+import { jumpMark } from "../format/marks.ts";
 import { digestOf, noMark, type Tail } from "../format/names.ts";
 import type { AgentContext } from "./context.ts";
 import type { Overlap } from "./decisions.ts";
 
 export type Revision = Pick<Recorded, "revision" | "changes">;
-
-/** The mark of the revision to which a restore or a recovery has jumped. No watch delivers its empty row. */
-export const jumpMark: string = digestOf(encodeChanges([{ isDeletion: false, row: emptyBytes }]));
 
 function toRevisions(events: readonly WatchEvent[]): Revision[] {
   const revisions: Revision[] = [];
@@ -69,22 +67,26 @@ async function* watchRevisions(
 
 /** Like `watchRevisions`. The stream first repeats the tail, which proves that it continues the same timeline. */
 export async function* revisionsAfter(
-  client: Client,
+  { client, target, signal }: AgentContext,
   clusterId: string,
   { last, mark }: Tail,
-  signal: AbortSignal,
+  onRepeated: (digest: string) => void,
 ): AsyncGenerator<Revision[], void> {
   const first = mark === noMark || mark === jumpMark ? last + 1 : last;
   for await (const revisions of watchRevisions(client, clusterId, first, signal)) {
     const repeated = revisions[0]?.revision === last ? revisions.shift() : undefined;
-    if (repeated !== undefined && digestOf(repeated.changes) !== mark) throw new Error("the cluster was replaced");
+    if (repeated !== undefined) {
+      if (target.marks.compare(mark, last, repeated.changes) === "different")
+        throw new Error("the cluster was replaced");
+      onRepeated(digestOf(repeated.changes));
+    }
     yield revisions;
   }
 }
 
 /** Reads the last revision of the target from the cluster again. */
 export async function findOverlap(
-  { client, signal, stallMs }: AgentContext,
+  { client, target, signal, stallMs }: AgentContext,
   clusterId: string,
   tail: Tail,
 ): Promise<Overlap> {
@@ -96,7 +98,7 @@ export async function findOverlap(
   const timer = setTimeout(() => late.abort(), stallMs);
   try {
     for await (const [found] of watchRevisions(client, clusterId, tail.last, AbortSignal.any([signal, late.signal])))
-      return found !== undefined && digestOf(found.changes) === tail.mark ? "same" : "different";
+      return found === undefined ? "different" : target.marks.compare(tail.mark, tail.last, found.changes);
   } catch (error) {
     if (!isCompactedError(error) && !late.signal.aborted) throw error;
   } finally {

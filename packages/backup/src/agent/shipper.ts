@@ -1,5 +1,5 @@
 import { invariant } from "@quorate/base";
-import type { Recorded } from "../format/events.ts";
+import { lastDigestOf, type Recorded } from "../format/events.ts";
 import type { Tail } from "../format/names.ts";
 import { pause } from "../work.ts";
 import { type AgentContext, Failures } from "./context.ts";
@@ -16,6 +16,8 @@ const waitingBytesMax = 2 * segmentBytesMax;
 export class Shipper {
   /** The end of what the target has. */
   tail: Tail;
+  /** As in `Events`. A name may have no plain digest, so the watch sets it when it repeats the tail. */
+  previous: string;
   /** As in `Events`. */
   snapshotMs = 0;
   /** Grows with each segment. */
@@ -30,6 +32,7 @@ export class Shipper {
 
   constructor(context: AgentContext, timeline: string, tail: Tail, leases: LeaseTimes, users: UserChecks) {
     this.tail = tail;
+    this.previous = tail.mark;
     this.#context = context;
     this.#timeline = timeline;
     this.#leases = leases;
@@ -67,10 +70,11 @@ export class Shipper {
       bytes += revisionMemory(recorded);
     }
     const [leases, stamped] = await Promise.all([this.#leases.of(revisions), this.#users.stamp(revisions)]);
-    const events = { previous: this.tail.mark, snapshotMs: this.snapshotMs, leases, revisions: stamped };
+    const events = { previous: this.previous, snapshotMs: this.snapshotMs, leases, revisions: stamped };
     const segment = await target.writeEvents(this.#timeline, events);
     this.#waiting.splice(0, revisions.length);
     this.tail = segment;
+    this.previous = lastDigestOf(revisions);
     this.shippedBytes += bytes;
     metrics.waiting_bytes -= bytes;
     metrics.revision = segment.last;
@@ -82,7 +86,7 @@ export class Shipper {
   async #extendSample(revisions: readonly Recorded[]): Promise<void> {
     const { target } = this.#context;
     const before = this.#sample ?? (await readSample(target, this.#timeline).catch(() => noSample));
-    this.#sample = extendSample(before, revisions);
+    this.#sample = extendSample(before, revisions, target.marks);
     if (this.#sample !== before) await storeSample(target, this.#timeline, this.#sample);
   }
 

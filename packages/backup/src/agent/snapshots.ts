@@ -2,6 +2,7 @@ import { checkedSnapshot } from "@quorate/client";
 import { writeCompacted } from "../format/compaction.ts";
 import { readDatabase, databaseTail, hashDatabase, withDatabase, writeDatabase } from "../format/database.ts";
 import type { SnapshotFacts } from "../format/names.ts";
+import { appendTrailer } from "../format/trailer.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
 import type { BaseSnapshot } from "./decisions.ts";
@@ -42,12 +43,16 @@ export async function saveSnapshot(
   }
   return await withScratchFile(async (path) => {
     await writeDatabase(path, receive());
-    const tail = await withDatabase(path, "read", databaseTail);
+    const { tail, plainMark } = await withDatabase(path, "read", (database) => ({
+      tail: databaseTail(database, target.marks),
+      plainMark: databaseTail(database).mark,
+    }));
     const { timeline, lostFrom, reason } = await chooseDestination(tail.last, path);
     const compacted = `${path}.compacted`;
     await withDatabase(path, "read", (source) =>
       withDatabase(compacted, "write", (copy) => writeCompacted(source, copy, signal)),
     );
+    if (target.recipients.length > 0) await appendTrailer(compacted, plainMark);
     const { sha256, bytes } = await hashDatabase(compacted, context);
     const facts: SnapshotFacts = { kind: "snapshot", ...tail, lastMs, lostFrom, bytes, setup };
     await target.write(timeline, facts, readDatabase(compacted, "Storing the snapshot:", context), sha256);
@@ -55,7 +60,7 @@ export async function saveSnapshot(
       await storeSample(
         target,
         timeline,
-        await withDatabase(path, "read", (database) => sampleOf(database, tail.last)),
+        await withDatabase(path, "read", (database) => sampleOf(database, tail.last, target.marks)),
       );
     context.metrics.snapshot_timestamp_seconds = lastMs / 1000;
     context.metrics.snapshot_overdue = 0;

@@ -18,6 +18,7 @@ import { NodeClock, NodeDisk } from "@quorate/platform";
 import type { Chunks } from "../stores/store.ts";
 import type { LongTask } from "../work.ts";
 import { type AuthState, type RowChange, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
+import { type Marks, plainMarks } from "./marks.ts";
 import { digestOf, noMark, type Tail } from "./names.ts";
 
 /** The time to live of a lease that had ended before the agent could ask for it. */
@@ -124,22 +125,28 @@ export function markExport({ batch }: Backend, snapshotRevision: number, revisio
   putExportMark({ put: (key, value) => batch.put(bucket, key, value) }, { index, snapshotRevision, revision });
 }
 
-/** Returns the digest of the rows that a compaction has left of a revision, or `noMark` if there are none. */
-export function markAt({ batch }: Backend, revision: number): string {
+/** Returns the rows that a compaction has left of a revision, as `encodeChanges` does. Undefined if there are none. */
+export function changesAt({ batch }: Backend, revision: number): Buffer | undefined {
   const changes: RowChange[] = [];
   batch.range(keyBucket, revisionBound(revision), revisionBound(revision + 1), (key, row) => {
     changes.push({ isDeletion: isTombstoneKey(key), row });
   });
-  return changes.length === 0 ? noMark : digestOf(encodeChanges(changes));
+  return changes.length === 0 ? undefined : encodeChanges(changes);
+}
+
+/** Returns the mark of the rows that a compaction has left of a revision, or `noMark` if there are none. */
+export function markAt(database: Backend, revision: number, marks: Marks = plainMarks): string {
+  const changes = changesAt(database, revision);
+  return changes === undefined ? noMark : marks.of(revision, changes);
 }
 
 /** Returns the revision of a database, which etcd does not send with a snapshot. */
-export function databaseTail(database: Backend): Omit<Tail, "lastMs"> {
+export function databaseTail(database: Backend, marks: Marks = plainMarks): Omit<Tail, "lastMs"> {
   const cursor = database.batch.cursor(keyBucket);
   const last = cursor.last() ? mainOf(cursor.key) : 1;
   // A compaction may have removed the newest rows, if they were deletions.
   const compacted = compactedAt(database);
-  return last <= compacted ? { last: compacted, mark: noMark } : { last, mark: markAt(database, last) };
+  return last <= compacted ? { last: compacted, mark: noMark } : { last, mark: markAt(database, last, marks) };
 }
 
 function addLease({ batch }: Backend, id: LeaseId, seconds: number): void {

@@ -57,7 +57,7 @@ export interface Recorded {
 }
 
 export interface Events {
-  /** The mark of the revision before the first one. */
+  /** The plain digest of the revision before the first one, or `noMark`. */
   readonly previous: string;
   /** The time of the newest snapshot that the agent knew. A reader notices by it that a snapshot is missing. */
   readonly snapshotMs: number;
@@ -66,6 +66,10 @@ export interface Events {
   /** Without gaps. */
   readonly revisions: readonly Recorded[];
 }
+
+/** Returns what the next segment has as `previous`. */
+export const lastDigestOf = (revisions: readonly Recorded[]): string =>
+  digestOf(...revisions.slice(-1).map(({ changes }) => changes));
 
 const changeHeadBytes = 5;
 const revisionHeadBytes = 11;
@@ -92,8 +96,10 @@ export function decodeChanges(bytes: Buffer): RowChange[] {
   return changes;
 }
 
-export function encodeEvents({ previous, snapshotMs, leases, revisions }: Events): Buffer {
+/** @param salt random text, so that the checksum of an encrypted segment confirms no guess of its content. */
+export function encodeEvents({ previous, snapshotMs, leases, revisions }: Events, salt?: string): Buffer {
   const header = JSON.stringify({
+    salt,
     previous,
     snapshotMs,
     leases: [...leases].map(([id, seconds]) => [hexId(id), seconds]),

@@ -18,7 +18,7 @@ export interface Tail {
   readonly last: number;
   /** When the agent has received `last`. */
   readonly lastMs: number;
-  /** The digest of the changes of `last`, or `noMark`. It tells two timelines with the same revision apart. */
+  /** What `Marks` makes of the changes of `last`, or `noMark`. It tells two timelines with the same revision apart. */
   readonly mark: string;
 }
 

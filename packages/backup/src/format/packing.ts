@@ -41,9 +41,33 @@ export async function decrypterOf(identities: string): Promise<Decrypter> {
 const through = (chunks: Chunks, transform: Transform): AsyncIterable<Uint8Array> =>
   pipeline(chunks, transform, () => undefined);
 
+/** A gzip member without content: its header, the length of an extra field, that field, and its end. */
+const emptyMember = {
+  head: Buffer.from("1f8b08040000000000ff", "hex"),
+  end: Buffer.from("03000000000000000000", "hex"),
+};
+const emptyMemberBytes = emptyMember.head.length + 2 + emptyMember.end.length;
+const paddingStep = { min: 1024, max: 65_536 } as const;
+
+/**
+ * Rounds the size up, to 1 KiB or by about an eighth, with a member that gunzip reads as nothing. The size of a segment
+ * with one write would otherwise tell `true` from `false`.
+ */
+async function* padded(compressed: Chunks): AsyncGenerator<Uint8Array, void> {
+  let bytes = emptyMemberBytes;
+  for await (const chunk of compressed) {
+    bytes += chunk.length;
+    yield chunk;
+  }
+  const step = Math.min(Math.max(paddingStep.min, 2 ** (Math.floor(Math.log2(bytes)) - 3)), paddingStep.max);
+  const extra = Buffer.alloc(2 + Math.ceil(bytes / step) * step - bytes);
+  extra.writeUInt16LE(extra.length - 2);
+  yield Buffer.concat([emptyMember.head, extra, emptyMember.end]);
+}
+
 export async function* pack(content: Chunks, encrypter: Encrypter | undefined): AsyncGenerator<Uint8Array, void> {
   const compressed = through(content, createGzip({ level: 1, chunkSize: 64 * 1024 }));
-  yield* encrypter === undefined ? compressed : await encrypter.encrypt(ReadableStream.from(compressed));
+  yield* encrypter === undefined ? compressed : await encrypter.encrypt(ReadableStream.from(padded(compressed)));
 }
 
 export async function* unpack(stored: Chunks, decrypter: Decrypter | undefined): AsyncGenerator<Uint8Array, void> {

@@ -3,7 +3,7 @@ import type { Backend } from "@quorate/backend";
 import { mapAhead } from "@quorate/base";
 import { BackupError, LockedSegmentError, SegmentError, UnrestorableError } from "../errors.ts";
 import { addRevision, authStateOf, markExport, withDatabase, writeDatabase } from "../format/database.ts";
-import { fitsSnapshot } from "../format/events.ts";
+import { fitsSnapshot, lastDigestOf } from "../format/events.ts";
 import {
   digestOf,
   eventsOf,
@@ -14,6 +14,7 @@ import {
   type SnapshotSegment,
   snapshotsOf,
 } from "../format/names.ts";
+import { plainMarkOf } from "../format/trailer.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
 import { timeText } from "../times.ts";
@@ -75,7 +76,8 @@ async function replay(
   work: LongTask,
 ): Promise<{ atMs: number; snapshotMs: number; usersRevision: number | undefined }> {
   const base = route.snapshot.last;
-  let { last, lastMs, mark } = route.snapshot;
+  let { last, lastMs } = route.snapshot;
+  let mark = await plainMarkOf(route.snapshot, database.path);
   let newestMs = 0;
   const auth = authStateOf(database);
   let usersRevision = base;
@@ -95,7 +97,7 @@ async function replay(
       tellsUsers = recorded.users !== undefined;
       if (recorded.users !== undefined && fitsSnapshot(recorded.users, route.snapshot, auth)) usersRevision = last;
     }
-    mark = segment.mark;
+    mark = lastDigestOf(revisions);
     newestMs = snapshotMs;
     work.onProgress("Adding revisions:", last - base, goal - base, "items");
   }

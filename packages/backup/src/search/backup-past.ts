@@ -2,8 +2,9 @@
 import { equalBytes, mapAhead } from "@quorate/base";
 import { copyOfVersion, isInRequestRange, type KeyPast, type PastVersion, type ReplayRequest } from "@quorate/keys";
 import { LockedSegmentError, SegmentError, UnrestorableError } from "../errors.ts";
-import { digestOf, noMark, snapshotsOf, type Timeline } from "../format/names.ts";
-import type { Events } from "../format/events.ts";
+import { digestOf, noMark, snapshotsOf, type Tail, type Timeline } from "../format/names.ts";
+import { type Events, lastDigestOf } from "../format/events.ts";
+import { plainMarkOf } from "../format/trailer.ts";
 import { routeTo, spansOf } from "../restore/coverage.ts";
 import { gapText, unrestorable } from "../restore/explain.ts";
 import { identityAdvice, withSnapshot } from "../restore/rebuild.ts";
@@ -17,11 +18,14 @@ const readsMax = 4;
 /** Returns false to end the search. */
 type Visitor = (version: PastVersion, source: Source) => boolean;
 
+/** The last revision of a source that was read, with its plain digest. */
+type SourceEnd = Pick<Tail, "last" | "mark">;
+
 /** @throws SegmentError if the events do not continue the source before them, as in `rebuild`. */
-function checkContinuation(before: Source | undefined, { segment }: Source, { previous, revisions }: Events): void {
+function checkContinuation(before: SourceEnd | undefined, { segment }: Source, { previous, revisions }: Events): void {
   if (before === undefined) return;
   const shared = revisions.find(({ revision }) => revision === before.last);
-  const marks = [before.segment.mark, shared === undefined ? previous : digestOf(shared.changes)];
+  const marks = [before.mark, shared === undefined ? previous : digestOf(shared.changes)];
   if (marks[0] !== marks[1] && !marks.includes(noMark))
     throw new SegmentError(segment.path, `continues another revision ${before.last} than the segment before it`);
 }
@@ -126,30 +130,32 @@ export class BackupPast implements KeyPast {
     const target = this.#target;
     const work = this.#work;
     const ofEvents = sources.filter(({ segment }) => segment.kind === "events");
-    const all = ofEvents.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    const all = ofEvents.reduce((sum, one) => sum + one.last - one.first + 1, 0);
     const load = async (source: Source) => ({
       source,
       events: source.segment.kind === "events" ? await target.readEvents(source.segment) : undefined,
     });
     let done = 0;
-    let before: Source | undefined;
+    let before: SourceEnd | undefined;
     for await (const { source, events } of mapAhead(sources, readsMax, load)) {
       work.signal.throwIfAborted();
       const visitAll = (versions: IteratorObject<PastVersion>): boolean => versions.every((one) => visit(one, source));
       let goesOn = true;
-      if (source.segment.kind === "snapshot") {
-        goesOn = await withSnapshot(target, source.segment, work, (database) =>
-          visitAll(versionsOfSnapshot(database, source, order)),
-        );
+      const { segment, last } = source;
+      if (segment.kind === "snapshot") {
+        goesOn = await withSnapshot(target, segment, work, async (database) => {
+          before = { last, mark: await plainMarkOf(segment, database.path) };
+          return visitAll(versionsOfSnapshot(database, source, order));
+        });
       } else if (events !== undefined) {
         if (order === "oldestFirst") checkContinuation(before, source, events);
+        before = { last, mark: lastDigestOf(events.revisions) };
         goesOn = visitAll(versionsOfEvents(events.revisions, source, order));
         done += source.last - source.first + 1;
         work.onProgress("Searching revisions:", done, all, "items");
       }
       onDone(source);
       if (!goesOn) return;
-      before = source;
     }
   }
 }

@@ -1,10 +1,10 @@
 /** The command `backup run`. */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { AgentClock, metricsText, newMetrics, openTarget, periodMs, runAgent } from "@quorate/backup";
+import { AgentClock, agentSecret, metricsText, newMetrics, openTarget, periodMs, runAgent } from "@quorate/backup";
 import { errorText, hexId, listenHost, type Logger, parseHexId } from "@quorate/base";
 import { Client } from "@quorate/client";
-import { limitYoungGeneration, NodeClock } from "@quorate/platform";
+import { decodeText, limitYoungGeneration, NodeClock } from "@quorate/platform";
 import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
@@ -51,6 +51,12 @@ function acceptedCluster(c: Context): string | undefined {
   return hexId(id);
 }
 
+/** Empty unless the agent logs in with the cluster key. The client has read and checked that file already. */
+function clusterKeyText(c: Context): string {
+  const path = givenText(c, "cluster-key");
+  return path === undefined ? "" : decodeText(c.io.readFile(path));
+}
+
 async function serveMetrics(c: Context, text: () => string): Promise<void> {
   const address = givenText(c, "metrics-addr");
   if (address === undefined) return;
@@ -94,7 +100,8 @@ export async function run(c: Context): Promise<number> {
       endLine();
       lines.log(...line);
     };
-    const target = await openTarget(name, c.io.variables, { recipients, retryWindowMs, signal: work.signal });
+    const secret = recipients.length === 0 ? undefined : await agentSecret(name, clusterKeyText(c), { log });
+    const target = await openTarget(name, c.io.variables, { recipients, secret, retryWindowMs, signal: work.signal });
     await runAgent({
       ...settings,
       ...work,
