@@ -1,5 +1,5 @@
 /** The agent stores its snapshots without their history. */
-import { cpSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { openTarget } from "@quorate/backup";
 import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
@@ -32,10 +32,10 @@ async function setUp(kind) {
 }
 
 test.runIf(hasRelease(previousRelease))(
-  "the agents of the previous release and of this one continue and restore each other's target",
+  "the agents of the previous release and of this one continue and restore each other's plain target",
   slow,
   async () => {
-    const { client, operator, keyFile, flags, snapshotAt } = await setUp("encrypted");
+    const { client, operator, keyFile, flags, snapshotAt } = await setUp("plain");
     const { env, target } = operator;
     const old = (await buildRelease(scope, previousRelease)).replace(/quorate\.mjs$/, "quoratectl.mjs");
     const today = ownBinary("quoratectl");
@@ -65,6 +65,43 @@ test.runIf(hasRelease(previousRelease))(
         expect(Number(await operator.ctl("get k --print-value-only"))).toBe(wanted);
       }
     }
+  },
+);
+
+// An agent of 0.12.0 continues only after a plain digest in a name, which is what confirms a guess.
+test.runIf(hasRelease(previousRelease))(
+  "today's agent continues an encrypted target of the previous release, whose agent then begins a timeline and loses nothing",
+  slow,
+  async () => {
+    const { client, operator, keyFile, flags, snapshotAt } = await setUp("encrypted");
+    const { env, target } = operator;
+    const old = (await buildRelease(scope, previousRelease)).replace(/quorate\.mjs$/, "quoratectl.mjs");
+    const record = async (command, timeline, ...more) => {
+      const agent = scope.spawn({ name: "agent", command, args: ["backup", "run", target, ...flags, ...more], env });
+      await operator.shipped(client, timeline);
+      const revision = await operator.shipped(await put(client, "k", `${(await revisionOf(client)) + 1}`), timeline);
+      return { agent, revision };
+    };
+    await (await record(old, 1)).agent.stop();
+    const oldNames = readdirSync(target, { recursive: true }).filter((name) => name.endsWith(".age"));
+    const { agent, revision } = await record(ownBinary("quoratectl"), 1, "--snapshot-interval=1s");
+    await snapshotAt(revision);
+    await waitFor("a new sample", () => readFileSync(join(target, "rows.json"), "utf8").includes("secretId"), patient);
+    await agent.stop();
+    expect(await operator.spans()).toMatchObject([[{ state: "restorable", first: 1, last: 3 }]]);
+    await operator.ctl(`backup verify TARGET --identity ${keyFile}`);
+
+    await (await record(old, 2)).agent.stop();
+    await operator.ctl(`backup accept TARGET --identity ${keyFile} --yes`);
+    await operator.ctl(`backup verify TARGET --identity ${keyFile}`);
+    for (const wanted of [2, 3, 4]) {
+      const state = `--history ${wanted === 4 ? 2 : 1} --to-revision ${wanted}`;
+      await operator.ctl(`undo k --from TARGET --identity ${keyFile} ${state} --yes`);
+      expect(Number(await operator.ctl("get k --print-value-only"))).toBe(wanted);
+    }
+
+    operator.startAgent(...flags, "--snapshot-interval=1s", "--keep=1s", "--accept-keep=1s");
+    await waitFor("the end of the old names", () => !oldNames.some((name) => existsSync(join(target, name))), patient);
   },
 );
 
