@@ -98,7 +98,10 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await press(page, "Close");
     await press(page, "Undo…");
     await see(page, '"app/users/1000": it has changed again since');
-    expect(await apply(page)).toContain("--revisions=");
+    await see(page, "This undo would restore nothing");
+    await press(page, "Close");
+    await see(card(page, "Undo"), "--revisions=");
+    await press(page, "Dismiss");
     expect([await keys.count(), (await keys.get("app/users/1000")).value]).toEqual([153, "after the preview"]);
     await card(page, "Undo").waitFor({ state: "detached" });
   });

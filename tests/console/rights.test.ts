@@ -20,7 +20,7 @@ import {
 const programs = ["quorate", ...etcdVersions];
 
 describe.runIf(hasBrowser).each(programs.filter((one) => serverCommand(one) !== undefined))("%s", (program) => {
-  test("a user is told its prefix, sees its locks next to a foreign lease, and why it gets no backup", {
+  test("a user is told its prefix, sees its locks next to a foreign lease, why it gets no backup, and that it was deleted", {
     timeout: 180_000,
   }, async () => {
     const { cluster, etcd } = await startCluster({ program, members: 1, flags: [cheapHashes] });
@@ -66,5 +66,19 @@ describe.runIf(hasBrowser).each(programs.filter((one) => serverCommand(one) !== 
     await page.getByText("Download a backup").click();
     await see(card(page, "Databases"), /The backup was not downloaded.*role root/s);
     await inspect(page, `${program}-rights-backup`);
+
+    await goTo(page, "Keys");
+    await see(card(page, "Keys"), "may read only these keys");
+    await page.route("**/api/{keys,state}?*", (route) => route.fulfill({ status: 502, body: "a failure" }));
+    await see(card(page, "Keys"), "a failure");
+    await see(page, "The console cannot read the status");
+    expect(await page.locator("main").innerText()).toMatch(/last known state\.\s+The user .* may read only/);
+    await inspect(page, `${program}-rights-failure`);
+    await page.unrouteAll();
+    await admin.client.auth.userDelete(app.name);
+    await see(page, "The cluster refuses the user of the console");
+    await see(card(page, "Keys"), "etcdserver:");
+    expect(await page.locator("main").innerText()).not.toMatch(/store is empty|No member|may read only/);
+    await inspect(page, `${program}-rights-deleted`);
   });
 });

@@ -67,6 +67,11 @@ test.runIf(hasBrowser).each(programs)(
     for (const text of program === "quorate" ? ["user root", "<b>/watched"] : ["which takes no samples"])
       await see(page, text);
     await inspect(page, `${program}-clients`);
+    await page.setViewportSize({ width: 375, height: 760 });
+    const labels = await page
+      .locator("tbody tr > :last-child")
+      .evaluateAll((cells) => cells.map((cell) => getComputedStyle(cell, "::before").content));
+    expect([...new Set(labels)]).toEqual(program === "quorate" ? ['"Refused"'] : []);
     watching.abort();
     await ended;
     expect(served.program.tail()).not.toContain(password);

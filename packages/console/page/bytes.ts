@@ -8,6 +8,8 @@ export const toBase64 = (bytes: Uint8Array): string =>
 
 export const encodeText = (text: string): string => toBase64(new TextEncoder().encode(text));
 
+export const joinBase64 = (start: string, rest: string): string => btoa(atob(start) + atob(rest));
+
 /** Returns undefined if the bytes are not UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
@@ -35,17 +37,21 @@ const lenientText = (bytes: Uint8Array): string =>
   textOf(bytes) ??
   Array.from(bytes, (byte) => (byte < 0x80 ? String.fromCharCode(byte) : `\\x${hexByte(byte)}`)).join("");
 
-/** Returns a key on one line. Invisible characters, and bytes that are no text, are escaped. */
+function escapeOf(character: string): string {
+  const point = character.codePointAt(0) ?? 0;
+  return point < 0x80 ? `\\x${hexByte(point)}` : `\\u{${point.toString(16)}}`;
+}
+
+/** Returns a key on one line. Invisible characters, spaces at its ends, and bytes that are no text, are escaped. */
 export const shown = (base64: string, skipBytes = 0): string =>
-  escaped(lenientText(fromBase64(base64).subarray(skipBytes, skipBytes + 1000)));
+  escaped(lenientText(fromBase64(base64).subarray(skipBytes, skipBytes + 1000))).replaceAll(/^\s+|\s+$/g, (spaces) =>
+    spaces.replaceAll(/\s/g, escapeOf),
+  );
 
 /** Returns a binary value with the same escapes, but with its line feeds. */
 export const escapedBytes = (bytes: Uint8Array): string => lenientText(bytes).replaceAll(/[^\n]+/g, escaped);
 
 /** Makes control characters and other invisible ones visible. */
 export function escaped(text: string): string {
-  return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, (character) => {
-    const point = character.codePointAt(0) ?? 0;
-    return point < 0x80 ? `\\x${hexByte(point)}` : `\\u{${point.toString(16)}}`;
-  });
+  return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, escapeOf);
 }

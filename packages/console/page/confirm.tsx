@@ -5,6 +5,7 @@ import type { ClusterChange } from "../src/messages.ts";
 import { escaped } from "./bytes.ts";
 import { ValueDiff } from "./difference.tsx";
 import { CommandBox, Loaded, StepList } from "./parts.tsx";
+import type { Route } from "./route.ts";
 import { ask, LostResponseError, NewerWritesError, usePolled } from "./server.ts";
 import { brokenJsonFault } from "./value-forms.ts";
 
@@ -23,11 +24,13 @@ export const Propose: Context<Opener> = createContext<Opener>(() => undefined);
 export function Confirm({
   request,
   allowsChanges,
+  route,
   onApplied,
   onClose,
 }: {
   request: PendingChange;
   allowsChanges: boolean;
+  route: Route;
   onApplied: () => void;
   onClose: () => void;
 }): JSX.Element {
@@ -36,6 +39,11 @@ export function Confirm({
   const preview = usePolled("preview", { change });
   const [run, setRun] = useState<"waiting" | "running" | Error>("waiting");
   useEffect(() => dialog.current?.showModal(), []);
+  // Back leaves the screen that the dialog belongs to. A running change keeps its dialog, which will show its outcome.
+  const openedAt = useRef(route);
+  useEffect(() => {
+    if (route !== openedAt.current && run !== "running") dialog.current?.close();
+  }, [route]);
   const isUnknown = run instanceof LostResponseError;
   // A save compares first, and succeeds if the key has the value already.
   const mayRepeat = isUnknown && change.kind === "save";

@@ -2,12 +2,12 @@
 import { counted } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import { encodeText, fromBase64, shown, toBase64 } from "./bytes.ts";
+import { encodeText, escaped, fromBase64, joinBase64, shown, textOf, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
-import { Card, Loaded, DataTable } from "./parts.tsx";
+import { Card, Loaded, DataTable, Problem } from "./parts.tsx";
 import { ReadableKeys } from "./rights.tsx";
-import { keysHref, type KeysRoute, navigate } from "./route.ts";
-import { usePolled } from "./server.ts";
+import { inFolder, keysHref, type KeysRoute, navigate, replaceRoute } from "./route.ts";
+import { DeniedError, usePolled } from "./server.ts";
 import { Value } from "./value.tsx";
 
 /** Returns the folders above a prefix, and the prefix itself. */
@@ -15,6 +15,12 @@ function pathOf(prefix: string): string[] {
   const bytes = fromBase64(prefix);
   const ends = [...bytes.keys()].filter((at) => bytes[at] === 0x2f || at === bytes.length - 1);
   return ["", ...ends.map((at) => toBase64(bytes.subarray(0, at + 1)))];
+}
+
+/** Returns a folder as the start of a key that the user types. Other bytes than visible text are shown as escapes. */
+function typedStartOf(folder: string): string {
+  const text = textOf(fromBase64(folder));
+  return text !== undefined && text === escaped(text) ? text : shown(folder);
 }
 
 const typingPauseMs = 200;
@@ -33,14 +39,18 @@ interface FolderProps {
   readonly onDenied: (isDenied: boolean) => void;
 }
 
-/** One page of a folder. */
-function Children({ route, filter, round, onDenied }: FolderProps & { filter: string }): JSX.Element {
-  const { folder: prefix } = route;
-  const [starts, setStarts] = useState<readonly string[]>([]);
-  const page = usePolled("keys", { prefix, from: starts.at(-1), filter }, 5000, round);
+/** One page of a folder. @param listed the route whose page and filter are shown. */
+function Children({ route, listed, round, onDenied }: FolderProps & { listed: KeysRoute }): JSX.Element {
+  const { folder: prefix, filter, starts } = listed;
+  const start = starts.at(-1);
+  const page = usePolled("keys", { prefix, from: start && joinBase64(prefix, start), filter }, 5000, round);
+  const turnTo = (pages: readonly string[]): void => navigate(keysHref({ ...route, starts: pages }));
+  const inside = (key: string): string => toBase64(fromBase64(key).subarray(fromBase64(prefix).length));
   const rights = page.value?.rights;
   useEffect(() => onDenied(rights !== undefined), [rights]);
-  if (rights !== undefined && page.error === undefined) return <ReadableKeys {...rights} />;
+  // After a denial, the last rights no longer hold.
+  if (rights !== undefined && page.error instanceof DeniedError) return <Problem error={page.error} />;
+  if (rights !== undefined) return <Loaded from={page}>{() => <ReadableKeys {...rights} />}</Loaded>;
   // After a search, the names stay whole.
   const skipped = fromBase64(prefix).lastIndexOf(0x2f) + 1;
   return (
@@ -52,14 +62,14 @@ function Children({ route, filter, round, onDenied }: FolderProps & { filter: st
               This is the copy of {survivor.label} at revision {survivor.revision}. It may lack the last writes.
             </p>
           )}
-          {children.length === 0 && (
+          {children.length === 0 && page.error === undefined && (
             <p class="quiet">{emptyText(prefix, filter, starts.length > 0, next !== undefined)}</p>
           )}
           <ul class="tree">
             {children.map(({ key, isFolder }) => (
               <li key={key}>
                 <a
-                  href={keysHref(isFolder ? { ...route, folder: key } : { ...route, key, revision: 0 })}
+                  href={keysHref(isFolder ? inFolder(route, key) : { ...route, key, revision: 0 })}
                   class={isFolder ? "folder" : ""}
                   aria-current={!isFolder && key === route.key}
                 >
@@ -70,11 +80,15 @@ function Children({ route, filter, round, onDenied }: FolderProps & { filter: st
           </ul>
           {(starts.length > 0 || next !== undefined) && (
             <div class="row">
-              <button type="button" disabled={starts.length === 0} onClick={() => setStarts(starts.slice(0, -1))}>
+              <button type="button" disabled={starts.length === 0} onClick={() => turnTo(starts.slice(0, -1))}>
                 ← Previous
               </button>
               <span class="quiet">Page {starts.length + 1}</span>
-              <button type="button" disabled={next === undefined} onClick={() => next && setStarts([...starts, next])}>
+              <button
+                type="button"
+                disabled={next === undefined}
+                onClick={() => next && turnTo([...starts, inside(next)])}
+              >
                 Next →
               </button>
             </div>
@@ -85,16 +99,18 @@ function Children({ route, filter, round, onDenied }: FolderProps & { filter: st
   );
 }
 
-function Folder({
-  typed,
-  onType,
-  ...folder
-}: FolderProps & { typed: string; onType: (filter: string) => void }): JSX.Element {
-  const [filter, setFilter] = useState(typed);
+function Folder(folder: FolderProps): JSX.Element {
+  const { route } = folder;
+  // The list waits for a pause in the typing.
+  const [beforeTyping, setBeforeTyping] = useState<KeysRoute>();
   useEffect(() => {
-    const timer = setTimeout(() => setFilter(typed), typingPauseMs);
+    const timer = setTimeout(() => setBeforeTyping(undefined), typingPauseMs);
     return () => clearTimeout(timer);
-  }, [typed]);
+  }, [route.filter, beforeTyping]);
+  const onType = (filter: string): void => {
+    setBeforeTyping(beforeTyping ?? route);
+    replaceRoute(keysHref({ ...route, filter, starts: [] }));
+  };
   return (
     <>
       <input
@@ -102,10 +118,10 @@ function Folder({
         aria-label="Filter this folder"
         placeholder="Filter this folder"
         spellcheck={false}
-        value={typed}
+        value={route.filter}
         onInput={(event) => onType(event.currentTarget.value)}
       />
-      <Children key={filter} {...folder} filter={filter} />
+      <Children {...folder} listed={beforeTyping ?? route} />
     </>
   );
 }
@@ -148,17 +164,21 @@ export function KeysScreen({
   applied: number;
 }): JSX.Element {
   const propose = useContext(Propose);
-  const { folder: prefix, key: selected } = route;
-  const [typed, setTyped] = useState("");
-  const [lastFilter, setLastFilter] = useState({ prefix, text: "" });
-  const filter = lastFilter.prefix === prefix ? lastFilter.text : "";
+  const { folder: prefix, key: selected, filter } = route;
+  const start = typedStartOf(prefix);
+  const [edit, setEdit] = useState<{ readonly prefix: string; readonly text: string }>();
+  const typed = edit?.prefix === prefix ? edit.text : start;
+  const typedKey = typed.startsWith(start)
+    ? joinBase64(prefix, encodeText(typed.slice(start.length)))
+    : encodeText(typed);
+  useEffect(() => setEdit((old) => (old?.prefix === prefix ? old : undefined)), [prefix]);
   const [round, setRound] = useState(0);
   const refresh = (): void => setRound((old) => old + 1);
   const [isDenied, setDenied] = useState(false);
   const path = pathOf(prefix);
   const find = (event: Event): void => {
     event.preventDefault();
-    navigate(keysHref({ ...route, folder: encodeText(typed) }));
+    navigate(keysHref(inFolder(route, typedKey)));
   };
   // It deletes the whole folder, also the keys that a filter hides.
   const remove = prefix !== "" && !isDenied && (
@@ -179,32 +199,25 @@ export function KeysScreen({
             placeholder="Key or prefix"
             spellcheck={false}
             value={typed}
-            onInput={(event) => setTyped(event.currentTarget.value)}
+            onInput={(event) => setEdit({ prefix, text: event.currentTarget.value })}
           />
           <button type="submit">Find</button>
           <button
             type="button"
             disabled={typed === ""}
-            onClick={() => navigate(keysHref({ ...route, key: encodeText(typed), revision: 0 }))}
+            onClick={() => navigate(keysHref({ ...route, key: typedKey, revision: 0 }))}
           >
             Open or create
           </button>
         </form>
         <nav class="path" aria-label="Folder">
           {path.map((folder, at) => (
-            <a href={keysHref({ ...route, folder })} aria-current={folder === prefix}>
+            <a href={keysHref(inFolder(route, folder))} aria-current={folder === prefix}>
               {at === 0 ? "All keys" : shown(folder, fromBase64(path[at - 1] ?? "").length)}
             </a>
           ))}
         </nav>
-        <Folder
-          key={prefix}
-          route={route}
-          round={`${round} ${applied} ${hasQuorum}`}
-          onDenied={setDenied}
-          typed={filter}
-          onType={(text) => setLastFilter({ prefix, text })}
-        />
+        <Folder key={prefix} route={route} round={`${round} ${applied} ${hasQuorum}`} onDenied={setDenied} />
       </Card>
       <div class={selected === undefined ? "stack" : "stack opened"}>
         {selected !== undefined && (

@@ -10,7 +10,7 @@ import { LeasesScreen } from "./leases.tsx";
 import { MembersScreen } from "./members.tsx";
 import { Findings, QuorumScreen } from "./quorum.tsx";
 import { useRoute } from "./route.ts";
-import { OfflineError, usePolled } from "./server.ts";
+import { DeniedError, OfflineError, UnavailableError, usePolled } from "./server.ts";
 import { SpaceScreen } from "./space.tsx";
 import { UndoOffer } from "./undo.tsx";
 
@@ -24,6 +24,12 @@ const screens = {
 } as const;
 type Screen = keyof typeof screens;
 
+function failureHeadline(error: Error): string {
+  if (error instanceof OfflineError) return "The connection to the console is lost";
+  if (error instanceof DeniedError) return "The cluster refuses the user of the console";
+  return error instanceof UnavailableError ? "No member tells its status" : "The console cannot read the status";
+}
+
 function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): JSX.Element {
   return (
     <section class="verdict bad" role="alert">
@@ -31,10 +37,13 @@ function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): J
         ?
       </span>
       <div>
-        <h1>
-          {error instanceof OfflineError ? "The connection to the console is lost" : "No member tells its status"}
-        </h1>
+        <h1>{failureHeadline(error)}</h1>
         <p class="lines">{error.message}</p>
+        {error instanceof DeniedError && (
+          <p>
+            The user may have been deleted, or its password changed. Start the console again with valid credentials.
+          </p>
+        )}
         <p class="quiet">The page keeps trying.{hasOld && " What it shows below is the last known state."}</p>
       </div>
     </section>
@@ -46,6 +55,9 @@ function App(): JSX.Element {
   const screen = Object.hasOwn(screens, route.screen) ? (route.screen as Screen) : "quorum";
   const [request, setRequest] = useState<PendingChange>();
   const [applied, setApplied] = useState(0);
+  // A deletion can end after Back has shown another screen, which then offers the undo too.
+  const [hasDeletedHere, setDeletedHere] = useState(false);
+  useEffect(() => setDeletedHere(false), [route.screen]);
   // A joint configuration may last less than a second.
   const [isChanging, setChanging] = useState(false);
   const { value: state, error } = usePolled("state", {}, isChanging ? 150 : 1000, Number(request === undefined));
@@ -92,15 +104,19 @@ function App(): JSX.Element {
             <a href="#quorum">See what to do.</a>
           </p>
         )}
-        {error !== undefined && state === undefined && <Findings health={health} />}
-        {screen === "keys" && <UndoOffer applied={applied} />}
+        {error !== undefined && !(error instanceof DeniedError) && state === undefined && <Findings health={health} />}
+        {(screen === "keys" || hasDeletedHere) && <UndoOffer applied={applied} />}
         <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
       </main>
       {request !== undefined && (
         <Confirm
           request={request}
           allowsChanges={state?.allowsChanges === true}
-          onApplied={() => setApplied(applied + 1)}
+          route={route}
+          onApplied={() => {
+            setApplied(applied + 1);
+            setDeletedHere(request.change.kind === "delete");
+          }}
           onClose={() => setRequest(undefined)}
         />
       )}

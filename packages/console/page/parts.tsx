@@ -60,6 +60,7 @@ export function Loaded<Value>({
   return (
     <>
       <Problem error={error} />
+      {error !== undefined && value !== undefined && <p class="quiet">This is the last known state.</p>}
       {value === undefined
         ? error === undefined && (
             <p class="quiet" role="status">

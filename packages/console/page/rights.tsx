@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { ReadableRow, Rights } from "../src/messages.ts";
 import { escaped, shown } from "./bytes.ts";
-import { keysHref } from "./route.ts";
+import { inFolder, keysHref } from "./route.ts";
 
 function Readable({ row }: { row: ReadableRow }): JSX.Element {
   const name = <code>{shown(row.key)}</code>;
@@ -12,10 +12,10 @@ function Readable({ row }: { row: ReadableRow }): JSX.Element {
         the keys from {name} {row.end === undefined ? "on" : ["up to ", <code>{shown(row.end)}</code>]}
       </li>
     );
-  const route = row.kind === "prefix" ? { folder: row.key, key: undefined } : { folder: "", key: row.key };
+  const [folder, key] = row.kind === "prefix" ? [row.key, undefined] : ["", row.key];
   return (
     <li>
-      the {row.kind} <a href={keysHref({ ...route, revision: 0 })}>{name}</a>
+      the {row.kind} <a href={keysHref(inFolder({ key, revision: 0 }, folder))}>{name}</a>
     </li>
   );
 }

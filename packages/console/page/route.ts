@@ -1,10 +1,13 @@
-/** The fragment of the URL names the screen, the folder and the key. So links, reloads and Back work. */
+/** The fragment of the URL names the screen, the folder with its page and filter, and the key. So links, reloads and Back work. */
 import { useEffect, useState } from "preact/hooks";
-import { fromBase64, toBase64 } from "./bytes.ts";
+import { encodeText, fromBase64, textOf, toBase64 } from "./bytes.ts";
 
-/** `folder` and `key` are base64. */
+/** `folder`, `starts` and `key` are base64. */
 export interface KeysRoute {
   readonly folder: string;
+  readonly filter: string;
+  /** Where each page from the second to the open one begins, without the name of the folder. */
+  readonly starts: readonly string[];
   readonly key: string | undefined;
   /** 0 for the current value. */
   readonly revision: number;
@@ -44,15 +47,27 @@ function routeOf(hash: string): Route {
     lease: field("lease"),
     key,
     folder: folder === undefined ? folderOf(key) : percentDecoded(folder),
+    filter: textOf(fromBase64(percentDecoded(field("filter") ?? ""))) ?? "",
+    starts: (field("pages") ?? "").split(",").filter(Boolean).map(percentDecoded),
     revision: Number.isSafeInteger(revision) && revision > 0 ? revision : 0,
   };
 }
 
-export function keysHref({ folder, key, revision }: KeysRoute): string {
+/** Returns the route to the first page of a folder, without a filter. The open key stays. */
+export const inFolder = (route: Pick<KeysRoute, "key" | "revision">, folder: string): KeysRoute => ({
+  ...route,
+  folder,
+  filter: "",
+  starts: [],
+});
+
+export function keysHref({ folder, filter, starts, key, revision }: KeysRoute): string {
   const fields = [
     key === undefined ? [] : `key=${percentEncoded(key)}`,
     revision === 0 ? [] : `revision=${revision}`,
     folder === folderOf(key) ? [] : `folder=${percentEncoded(folder)}`,
+    filter === "" ? [] : `filter=${percentEncoded(encodeText(filter))}`,
+    starts.length === 0 ? [] : `pages=${starts.map(percentEncoded).join()}`,
   ].flat();
   return fields.length === 0 ? "#keys" : `#keys?${fields.join("&")}`;
 }
@@ -88,6 +103,13 @@ export function navigate(hash: string): void {
   if (!mayShow(hash)) return;
   shownHash = hash;
   location.hash = hash;
+}
+
+/** Changes the URL without a new entry in the history, so that Back does not take back single letters. */
+export function replaceRoute(hash: string): void {
+  shownHash = hash;
+  history.replaceState(null, "", hash);
+  dispatchEvent(new HashChangeEvent("hashchange"));
 }
 
 /** Only the root of the page calls this. */

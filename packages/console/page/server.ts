@@ -1,6 +1,6 @@
 /** Asks the server of the console. */
 import { useEffect, useState } from "preact/hooks";
-import { type Api, newerWritesStatus, unknownOutcomeStatus } from "../src/messages.ts";
+import { type Api, deniedStatus, newerWritesStatus, unavailableStatus, unknownOutcomeStatus } from "../src/messages.ts";
 
 type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
 type AnswerOf<Name extends keyof Api> = Awaited<ReturnType<Api[Name]>>;
@@ -8,11 +8,25 @@ type AnswerOf<Name extends keyof Api> = Awaited<ReturnType<Api[Name]>>;
 /** The page has lost its server, which is not the same as a cluster that does not answer. */
 export class OfflineError extends Error {}
 
+/** The cluster answers, and refuses the user of the console. */
+export class DeniedError extends Error {}
+
+/** No member has served the request. */
+export class UnavailableError extends Error {}
+
 /** The response to a change is lost, so it may have happened. */
 export class LostResponseError extends Error {}
 
 /** A deletion was refused, because another client has written since its preview. */
 export class NewerWritesError extends Error {}
+
+const errorsByStatus: Readonly<Record<number, new (message: string) => Error>> = {
+  401: OfflineError,
+  [deniedStatus]: DeniedError,
+  [newerWritesStatus]: NewerWritesError,
+  [unavailableStatus]: UnavailableError,
+  [unknownOutcomeStatus]: LostResponseError,
+};
 
 export const withToken = (path: string): string =>
   `${path}?token=${encodeURIComponent(new URLSearchParams(location.search).get("token") ?? "")}`;
@@ -25,9 +39,7 @@ export async function ask<Name extends keyof Api>(name: Name, request: RequestOf
       throw new OfflineError("quorate console does not answer. Start it again, and open the address that it prints.");
     });
   if (status === 200) return JSON.parse(text) as AnswerOf<Name>;
-  if (status === unknownOutcomeStatus) throw new LostResponseError(text.trim());
-  if (status === newerWritesStatus) throw new NewerWritesError(text.trim());
-  throw new (status === 401 ? OfflineError : Error)(text.trim());
+  throw new (errorsByStatus[status] ?? Error)(text.trim() || `The request has failed with the status ${status}.`);
 }
 
 /** After a failure, `value` is the last answer. */

@@ -4,6 +4,7 @@ import { useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } fro
 import type { ValueVersion, VersionRow } from "../src/messages.ts";
 import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
+import { ValueDiff } from "./difference.tsx";
 import { Card, LeaseLink, Loaded } from "./parts.tsx";
 import { keysHref, type KeysRoute, mayDiscardDraft, navigate, useDraftGuard } from "./route.ts";
 import { usePolled } from "./server.ts";
@@ -56,7 +57,7 @@ function Editor({
   const { texts: forms, isBinary, hasCrLf } = useMemo(() => formsOf(original), [original]);
   const [chosen, setForm] = useState<ValueForm>("Text");
   const form = forms[chosen] === undefined ? "Text" : chosen;
-  const isEscaped = isBinary && form === "Text";
+  const isEscaped = isBinary && form === "Text" && edited === undefined;
   const stored = useMemo(() => forms[form]?.() ?? "", [forms, form]);
   const text = edited ?? stored;
   useDraftGuard(text !== stored);
@@ -81,6 +82,11 @@ function Editor({
       onSaved,
       found?.value,
     );
+  };
+  const keepText = (): void => {
+    // The newer value may have other forms, and the text must keep its meaning.
+    setForm(form);
+    setDraft({ ...draft, base: latest });
   };
   return (
     <>
@@ -126,9 +132,18 @@ function Editor({
         </p>
       )}
       {found?.modRevision !== latest?.modRevision && (
-        <p class="warn" role="status">
-          This key was {latest === null ? "deleted" : "changed"} while you edited it. Reload discards your text.
-        </p>
+        <>
+          <p class="warn" role="status">
+            This key was {latest === null ? "deleted" : "changed"} while you edited it. Keep your text to save it in
+            place of that change. Reload discards your text.
+          </p>
+          <ValueDiff before={found?.value ?? ""} after={latest?.value ?? ""} />
+          <div class="row">
+            <button type="button" onClick={keepText}>
+              Keep my text
+            </button>
+          </div>
+        </>
       )}
       {!isOld && (
         <div class="row">

@@ -25,6 +25,7 @@ import {
   rangeOfPrefix,
   shortKeyText as named,
   skipLine,
+  type Skipped,
 } from "@quorate/keys";
 import type { Actions, Tools } from "./actions.ts";
 import { readLease, readLock } from "./leases.ts";
@@ -51,6 +52,9 @@ const undoCommand = (ctl: Tools["ctl"], key: Buffer, isPrefix: boolean, ...flags
   key.includes(0)
     ? "# No command line can contain the zero byte of this key."
     : `${ctl("undo", ...flags, isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
+
+const skipsRefusal = (summary: string, skipped: readonly Skipped[]): Refusal =>
+  new Refusal([summary, ...skipped.slice(0, rowsPerPage).map(skipLine)].join("\n"));
 
 /** The keys of a lease, as far as a preview shows them. */
 const shownKeys = ({ keyCount, keys }: LeaseRow): string => `${keyCount} ${keys.join()}`;
@@ -85,7 +89,9 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
           throw error;
         });
         if (!succeeded && !(await isSaved()))
-          throw new Refusal("Another client has written this key meanwhile. Nothing was saved. Reload the key first.");
+          throw new Refusal(
+            "Another client has written this key meanwhile. Nothing was saved. Your text is still in the editor, which shows what has changed.",
+          );
       },
     };
   },
@@ -159,6 +165,13 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
     return {
       preview: async () => {
         const plan = await planAt();
+        if (plan.transactions.length === 0) {
+          const why =
+            plan.skipped.length === 0
+              ? "The keys are back already."
+              : `It would skip ${counted(plan.skipped.length, "key")}:`;
+          throw skipsRefusal(`This undo would restore nothing. ${plan.doubt ?? why}`, plan.skipped);
+        }
         const lines = [...planLines(plan)];
         const more = lines.length > rowsPerPage ? [`and ${counted(lines.length - rowsPerPage, "more key")}`] : [];
         return {
@@ -176,14 +189,16 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
       run: async (basis) => {
         const [revision, announced = 0] = basis.split(" ").map(Number);
         const plan = await planAt(counterOf(revision));
+        const applied = await applyPlan(client, plan, "undo");
+        if (applied.revisions.length === 0)
+          throw skipsRefusal("The undo has restored nothing.", [...plan.skipped, ...applied.skipped]);
         // The plan is that of the preview, unless a lease has ended since.
-        const skipped = [
-          ...(plan.skipped.length > announced ? plan.skipped : []),
-          ...(await applyPlan(client, plan, "undo")).skipped,
-        ];
-        if (skipped.length === 0) return;
-        const summary = `The undo has skipped ${counted(skipped.length, "key")}, and has finished the rest.`;
-        throw new Refusal([summary, ...skipped.slice(0, rowsPerPage).map(skipLine)].join("\n"));
+        const skipped = [...(plan.skipped.length > announced ? plan.skipped : []), ...applied.skipped];
+        if (skipped.length > 0)
+          throw skipsRefusal(
+            `The undo has skipped ${counted(skipped.length, "key")}, and has finished the rest.`,
+            skipped,
+          );
       },
     };
   },

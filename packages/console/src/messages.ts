@@ -288,6 +288,12 @@ export interface Api {
 /** The HTTP status after a deletion that was refused because of newer writes. */
 export const newerWritesStatus = 409;
 
+/** The HTTP status after the cluster has refused the user of the console. */
+export const deniedStatus = 403;
+
+/** The HTTP status after a request that no member has served in time. */
+export const unavailableStatus = 503;
+
 /** The HTTP status after a change that may or may not have happened. */
 export const unknownOutcomeStatus = 504;
 

@@ -3,15 +3,11 @@ import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { KvError } from "@quorate/api";
-import { errorText } from "@quorate/base";
 import { isDenial } from "@quorate/doctor";
-import { KeysError, StoppedError } from "@quorate/keys";
-import { ClientError, isOutcomeUnknown } from "@quorate/client";
 import { script, style } from "../dist/console-page.js";
 import { type ConsoleBackend, openBackend, type Target } from "./api.ts";
-import { newerWritesStatus, unknownOutcomeStatus } from "./messages.ts";
-import { NewerWritesRefusal, Refusal } from "./rows.ts";
+import { failureText, statusOf } from "./failures.ts";
+import { Refusal } from "./rows.ts";
 
 /** The largest value in base64, and some more. */
 const bodyBytesMax = 4 * 1024 * 1024;
@@ -52,18 +48,6 @@ async function readJson(request: IncomingMessage): Promise<object> {
   } catch {
     throw new Refusal("The request is not JSON.");
   }
-}
-
-function statusOf(error: unknown, isChange: boolean): number {
-  if (error instanceof Refusal) return error instanceof NewerWritesRefusal ? newerWritesStatus : 400;
-  const isUnknown = error instanceof StoppedError ? error.mayHaveWrittenMore : isOutcomeUnknown(error);
-  return isChange && isUnknown ? unknownOutcomeStatus : 502;
-}
-
-function failureText(error: unknown): string {
-  if (error instanceof KeysError) return [error.message, error.advice].join("\n");
-  const explanation = error instanceof KvError || error instanceof ClientError ? error.explanation : undefined;
-  return [errorText(error), explanation].filter((line) => line !== undefined).join("\n");
 }
 
 export class ConsoleServer {
