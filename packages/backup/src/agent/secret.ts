@@ -15,8 +15,8 @@ async function createOnce(path: string): Promise<void> {
   const part = `${path}.${randomBytes(4).toString("hex")}.part`;
   try {
     await writeFile(part, `${newText()}\n`, { mode: 0o600, flush: true });
-    await link(part, path).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "EEXIST") throw error;
+    await link(part, path).catch((error: unknown) => {
+      if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
     });
     await syncName(path);
   } finally {
