@@ -7,7 +7,7 @@ import { Propose } from "./confirm.tsx";
 import { Card, Loaded, DataTable, Problem } from "./parts.tsx";
 import { ReadableKeys } from "./rights.tsx";
 import { inFolder, keysHref, type KeysRoute, navigate, replaceRoute } from "./route.ts";
-import { DeniedError, usePolled } from "./server.ts";
+import { UserRefusedError, usePolled } from "./server.ts";
 import { Value } from "./value.tsx";
 
 /** Returns the folders above a prefix, and the prefix itself. */
@@ -49,7 +49,7 @@ function Children({ route, listed, round, onDenied }: FolderProps & { listed: Ke
   const rights = page.value?.rights;
   useEffect(() => onDenied(rights !== undefined), [rights]);
   // After a denial, the last rights no longer hold.
-  if (rights !== undefined && page.error instanceof DeniedError) return <Problem error={page.error} />;
+  if (rights !== undefined && page.error instanceof UserRefusedError) return <Problem error={page.error} />;
   if (rights !== undefined) return <Loaded from={page}>{() => <ReadableKeys {...rights} />}</Loaded>;
   // After a search, the names stay whole.
   const skipped = fromBase64(prefix).lastIndexOf(0x2f) + 1;

@@ -10,7 +10,7 @@ import { LeasesScreen } from "./leases.tsx";
 import { MembersScreen } from "./members.tsx";
 import { Findings, QuorumScreen } from "./quorum.tsx";
 import { useRoute } from "./route.ts";
-import { DeniedError, OfflineError, UnavailableError, usePolled } from "./server.ts";
+import { OfflineError, UnavailableError, usePolled, UserRefusedError } from "./server.ts";
 import { SpaceScreen } from "./space.tsx";
 import { UndoOffer } from "./undo.tsx";
 
@@ -26,7 +26,7 @@ type Screen = keyof typeof screens;
 
 function failureHeadline(error: Error): string {
   if (error instanceof OfflineError) return "The connection to the console is lost";
-  if (error instanceof DeniedError) return "The cluster refuses the user of the console";
+  if (error instanceof UserRefusedError) return "The cluster refuses the user of the console";
   return error instanceof UnavailableError ? "No member tells its status" : "The console cannot read the status";
 }
 
@@ -39,7 +39,7 @@ function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): J
       <div>
         <h1>{failureHeadline(error)}</h1>
         <p class="lines">{error.message}</p>
-        {error instanceof DeniedError && (
+        {error instanceof UserRefusedError && (
           <p>
             The user may have been deleted, or its password changed. Start the console again with valid credentials.
           </p>
@@ -104,7 +104,9 @@ function App(): JSX.Element {
             <a href="#quorum">See what to do.</a>
           </p>
         )}
-        {error !== undefined && !(error instanceof DeniedError) && state === undefined && <Findings health={health} />}
+        {error !== undefined && !(error instanceof UserRefusedError) && state === undefined && (
+          <Findings health={health} />
+        )}
         {(screen === "keys" || hasDeletedHere) && <UndoOffer applied={applied} />}
         <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
       </main>

@@ -9,7 +9,7 @@ type AnswerOf<Name extends keyof Api> = Awaited<ReturnType<Api[Name]>>;
 export class OfflineError extends Error {}
 
 /** The cluster answers, and refuses the user of the console. */
-export class DeniedError extends Error {}
+export class UserRefusedError extends Error {}
 
 /** No member has served the request. */
 export class UnavailableError extends Error {}
@@ -22,7 +22,7 @@ export class NewerWritesError extends Error {}
 
 const errorsByStatus: Readonly<Record<number, new (message: string) => Error>> = {
   401: OfflineError,
-  [deniedStatus]: DeniedError,
+  [deniedStatus]: UserRefusedError,
   [newerWritesStatus]: NewerWritesError,
   [unavailableStatus]: UnavailableError,
   [unknownOutcomeStatus]: LostResponseError,

@@ -7,7 +7,7 @@ import { KeysError, StoppedError } from "@quorate/keys";
 import { deniedStatus, newerWritesStatus, unavailableStatus, unknownOutcomeStatus } from "./messages.ts";
 import { NewerWritesRefusal, Refusal } from "./rows.ts";
 
-export function failureText(error: unknown): string {
+export function explainedFailure(error: unknown): string {
   if (error instanceof KeysError) return [error.message, error.advice].join("\n");
   const explanation = error instanceof KvError || error instanceof ClientError ? error.explanation : undefined;
   return [errorText(error), explanation].filter((line) => line !== undefined).join("\n");
@@ -15,7 +15,7 @@ export function failureText(error: unknown): string {
 
 function isUnavailable(error: unknown): boolean {
   // A member that rejects a certificate is running.
-  if (callFailureOf(failureText(error)).fault === "tls") return false;
+  if (callFailureOf(explainedFailure(error)).fault === "tls") return false;
   return isTemporary(error) || (error instanceof ClientError && error.status === Status.deadlineExceeded);
 }
 

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { isDenial } from "@quorate/doctor";
 import { script, style } from "../dist/console-page.js";
 import { type ConsoleBackend, openBackend, type Target } from "./api.ts";
-import { failureText, statusOf } from "./failures.ts";
+import { explainedFailure, statusOf } from "./failures.ts";
 import { Refusal } from "./rows.ts";
 
 /** The largest value in base64, and some more. */
@@ -57,7 +57,7 @@ export class ConsoleServer {
   readonly #server: Server = createServer((request, response) => {
     this.#handle(request, response).catch((error: unknown) => {
       if (response.headersSent) response.destroy();
-      else refuse(response, statusOf(error, request.url?.startsWith("/api/change?") === true), failureText(error));
+      else refuse(response, statusOf(error, request.url?.startsWith("/api/change?") === true), explainedFailure(error));
     });
   });
 
@@ -107,7 +107,7 @@ export class ConsoleServer {
       downloads.end(id, "");
     } catch (error) {
       // The user has cancelled a download whose connection is closed.
-      downloads.end(id, closed.signal.aborted ? "" : isDenial(error) ? backupDenial : failureText(error));
+      downloads.end(id, closed.signal.aborted ? "" : isDenial(error) ? backupDenial : explainedFailure(error));
       throw error;
     }
   }
