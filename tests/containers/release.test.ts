@@ -218,7 +218,8 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
       await run(
         `(cd old; ${/## On servers without Node.*?```sh\n(.*?)```/s.exec(guide)[1]})`,
         "echo '# edited' >> /etc/systemd/system/quorate-backup.service; systemctl enable quorate-backup",
-        ...setUp,
+        // The previous release lacks this command.
+        ...setUp.map((block) => block.replace(/^quorate check\n/m, "")),
       );
       const before = await run(pids, "cat /etc/quorate/member.env");
       expect((await run(install)).match(/Warning: \S+/g)).toEqual([
@@ -226,6 +227,7 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
       ]);
       expect(await run(pids, "cat /etc/quorate/member.env")).toBe(before);
       expect(await run("quoratectl --version")).toContain(commit);
+      expect(await run("quorate check; systemctl show -P Environment quorate")).toMatch(/^OK(?![^]*PLAIN_JOURNAL)/m);
       const [dropCopy] = blocksOf("upgrade.md", "From the archive to the Debian package");
       await run(dropCopy.replaceAll("quorate", "quorate-backup"));
       expect(await run("realpath -e /etc/systemd/system/multi-user.target.wants/*")).toMatch(/^(\/usr\/lib\/.*\n){2}$/);

@@ -214,14 +214,17 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run("cat /var/quorate.log")).not.toContain(serves);
   });
 
-  test("the member's unit keeps a program running that does not report its start", async () => {
+  test("the start fails if the program does not report it in time, and the program keeps running", async () => {
     await run(
       member(""),
       "cd /etc/systemd/system; mkdir quorate.service.d",
-      write("quorate.service.d/own.conf", "[Service]\nExecStart=\nExecStart=sleep 600"),
-      "systemctl daemon-reload; systemctl start quorate",
+      write("quorate.service.d/own.conf", "[Unit]\nJobRunningTimeoutSec=2\n[Service]\nExecStart=\nExecStart=sleep 600"),
+      "systemctl daemon-reload",
     );
-    expect(await run("systemctl is-active quorate")).toBe("active\n");
+    await expect(run("systemctl start quorate")).rejects.toThrow("timed out");
+    expect(await run("systemctl show -P TimeoutStartUSec quorate")).toBe("infinity\n");
+    await run("touch /run/quorate-start/started", until("systemctl is-active quorate"));
+    expect(await run("systemctl show -P NRestarts quorate")).toBe("0\n");
   });
 
   test("each of 40 starts fails if the member exits before it has reported its start", async () => {
