@@ -1,9 +1,10 @@
-/** Snapshots of a member with etcd's flags, on a real file system that is small. */
+/** Snapshots and the WAL of a member with etcd's flags, on a real file system that is small. */
 import { execFileSync } from "node:child_process";
 import { Client } from "@quorate/client";
 import { expect, test, type TestContext } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
-import { runProgram, ServerCluster } from "../support/index.ts";
+import { ownBinary, runProgram, ServerCluster } from "../support/index.ts";
+import { canHaveOwnNetwork } from "../support/own-network.ts";
 
 const long = { timeout: 300_000 };
 const value = Buffer.alloc(1e6, "v");
@@ -59,3 +60,41 @@ test("a backup during some writes succeeds on a disk that is smaller than the re
   await write(20);
   expect(await bytesOf(snapshot)).toBeGreaterThan(38e6);
 });
+
+test.runIf(canHaveOwnNetwork)(
+  "a member does not fill a disk of 110 MB for a WAL segment that cannot fit",
+  long,
+  async () => {
+    const scope = scopeOfTest();
+    const dir = scope.dir("disk");
+    const [member] = (await ServerCluster.create(scope, { program: "quorate", members: 1, dir })).members;
+    const script = 'mount -t tmpfs -o size=110000000 tmpfs "$0" && exec "$@"';
+    const args = [
+      "--mount",
+      "sh",
+      "-c",
+      script,
+      dir,
+      ownBinary("quorate"),
+      ...member.flags,
+      "--backend-batch-interval=1ms",
+    ];
+    const process = scope.spawn({ name: "m1", command: "unshare", args });
+    await process.waitForOutput(/ready to serve client requests/);
+    const client = new Client({ endpoints: [member.clientUrl] });
+    scope.defer(() => client.close());
+    // 70 MB of WAL, and a database that keeps growing to 20 MB.
+    const write = async (writer: number): Promise<void> => {
+      for (let at = 0; at < 875; at++) {
+        const key = Buffer.from(`${writer}/${at}`);
+        await client.put({ key, value: value.subarray(0, 2500) }, { timeoutMs: 30_000 });
+        await client
+          .put({ key, value: value.subarray(0, 7500), lease: 1n }, { timeoutMs: 30_000 })
+          .catch(() => undefined);
+      }
+    };
+    await Promise.all(Array.from({ length: 8 }, (_, writer) => write(writer)));
+    expect(process.output).not.toContain("ENOSPC");
+    expect(process.output).toContain("created a new WAL segment");
+  },
+);

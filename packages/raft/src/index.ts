@@ -2,7 +2,7 @@ export * from "./types.ts";
 export * from "./codec/index.ts";
 export type { Ready } from "./batches.ts";
 export type { RaftConfig } from "./config.ts";
-export { entryMemory } from "./entry-memory.ts";
+export { entryMemory, memoryOfEntry } from "./entry-memory.ts";
 export type { RaftEvent } from "./events.ts";
 export { confStateText } from "./member-table.ts";
 export { messageTypeName, newMessage } from "./message.ts";

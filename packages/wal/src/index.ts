@@ -1,6 +1,8 @@
+export type { EntryDigest } from "./entry-terms.ts";
+export { skipAll, type SkippedEntries } from "./entry-window.ts";
 export { WalCorruptError, WalError, type WalErrorCode } from "./errors.ts";
 export { RecordType, recordBytesMax } from "./frame.ts";
-export { readMetadata, readRecords, readWal, type WalContent, type WalRecord } from "./read.ts";
+export { readMetadata, readRecords, readWal, recordsIn, type WalContent, type WalRecord } from "./read.ts";
 export { WalSalvage, salvageWal } from "./salvage.ts";
 export { emptyHardState, type TornRecord, validSnapshots } from "./replay.ts";
 export { hasWal, listSegments, parseSegmentName, type SegmentName, segmentName } from "./segment-name.ts";

@@ -1,7 +1,7 @@
 /** Prepares the next segment in the background, so that the WAL can change to it without waiting. */
-import { type Disk, DiskError, type DiskFile } from "@quorate/base";
+import { type Disk, DiskError, type DiskFile, freeSpaceOf, parentDirectory } from "@quorate/base";
 
-/** An empty file with allocated space and a temporary name. */
+/** An empty file with a temporary name. */
 export interface PreparedSegment {
   readonly path: string;
   readonly file: DiskFile;
@@ -85,12 +85,22 @@ export class NextSegment {
   }
 }
 
-/** Creates a file with `bytes` allocated bytes of zeros. Replaces an existing file. */
+/**
+ * Allocates the space of a segment, unless that would leave less than half as much free. The database cannot use that
+ * space, and even an allocation that fails fills the disk for a moment, so a commit would stop the member. Without it, the
+ * segment grows with its records, and the WAL still changes and purges its segments.
+ */
+export async function reserveSegment(disk: Disk, path: string, file: DiskFile, bytes: number): Promise<void> {
+  const [free] = freeSpaceOf(disk, [parentDirectory(path)]);
+  if (free === undefined || free.bytes >= 1.5 * bytes - file.size()) await file.allocate(bytes);
+}
+
+/** Creates an empty segment of `bytes` zeros, if they fit. Replaces an existing file. */
 export async function prepareSegment(disk: Disk, path: string, bytes: number): Promise<DiskFile> {
   disk.remove(path);
   const file = disk.open(path, "createNew", 0o600);
   try {
-    await file.allocate(bytes);
+    await reserveSegment(disk, path, file, bytes);
   } catch (error) {
     file.close();
     // On a full disk, even a part of the file takes space that the WAL needs.

@@ -8,10 +8,12 @@ import {
   type LogIndex,
   parentDirectory,
 } from "@quorate/base";
-import type { Entry, HardState } from "@quorate/raft";
+import type { HardState } from "@quorate/raft";
 import { lockWal } from "./create.ts";
+import type { EntryWindow, SkipRule } from "./entry-window.ts";
 import { WalError } from "./errors.ts";
 import { FrameBuffer, RecordType } from "./frame.ts";
+import { reserveSegment } from "./next-segment.ts";
 import {
   closeAll,
   type OpenSegment,
@@ -43,7 +45,7 @@ export interface WalStart {
 
 export interface OpenedSegments {
   readonly start: WalStart;
-  readonly entries: Entry[];
+  readonly window: EntryWindow;
   readonly repaired: TornRecord | undefined;
 }
 
@@ -52,7 +54,7 @@ export async function openSegments(
   directory: string,
   from: LogPosition,
   segmentBytes: number,
-  onRead?: ReadObserver,
+  { onRead, skips }: { readonly onRead?: ReadObserver; readonly skips?: SkipRule },
 ): Promise<OpenedSegments> {
   // Report missing segments before locking anything.
   segmentsFrom(disk, directory, from.index);
@@ -68,7 +70,7 @@ export async function openSegments(
     // A killed process may have renamed the files without an fsync. If a name is lost, all new entries in that segment
     // are lost too.
     await Promise.all([disk.syncDirectory(directory), disk.syncDirectory(parentDirectory(directory))]);
-    const replay = new Replay(from);
+    const replay = new Replay(from, skips);
     const walked = walk(segments, (reader) => replay.visit(reader), onRead);
     if (!replay.foundStart) {
       const message = `${directory}: the WAL has no record of a snapshot at index ${from.index}, term ${from.term}`;
@@ -82,11 +84,11 @@ export async function openSegments(
       if (previous !== undefined) await writeAgain(previous.file, previous.file.size());
       await writeAgain(tail.file, walked.end);
     }
-    const { position, crc } = await startTail(tail.file, walked, replay, segmentBytes);
+    const { position, crc } = await startTail(disk, tail, walked, replay, segmentBytes);
     const { metadata, hardState, lastIndex } = replay;
     invariant(metadata !== undefined, "the WAL has no metadata");
     const start = { lock, segments, position, crc, metadata, hardState, lastIndex };
-    return { start, entries: replay.entries, repaired: walked.torn };
+    return { start, window: replay.window, repaired: walked.torn };
   } catch (error) {
     closeAll(segments);
     lock.release();
@@ -139,7 +141,8 @@ async function copyBroken(disk: Disk, directory: string, segment: OpenSegment): 
 
 /** Clears everything after the last valid record. Writes the beginning of the segment if a crash has lost it. */
 async function startTail(
-  file: DiskFile,
+  disk: Disk,
+  { path, file }: OpenSegment,
   walked: WalkResult,
   replay: Replay,
   segmentBytes: number,
@@ -147,7 +150,7 @@ async function startTail(
   const frames = new FrameBuffer(walked.crc);
   const end = walked.hasHeader ? walked.end : 0;
   file.truncate(end);
-  await file.allocate(segmentBytes);
+  await reserveSegment(disk, path, file, segmentBytes);
   if (!walked.hasHeader) {
     const { metadata, hardState } = replay;
     invariant(metadata !== undefined, "the previous segment has no metadata");

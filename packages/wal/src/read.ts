@@ -1,6 +1,7 @@
 /** Reads a WAL without changing it, for tools. */
 import type { Disk, LogIndex } from "@quorate/base";
 import type { Entry, HardState } from "@quorate/raft";
+import type { SkippedEntries, SkipRule } from "./entry-window.ts";
 import { WalError } from "./errors.ts";
 import { RecordType } from "./frame.ts";
 import { closeAll, openForReading, Replay, type TornRecord, walk } from "./replay.ts";
@@ -13,6 +14,7 @@ export interface WalContent {
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
   readonly entries: Entry[];
+  readonly skipped: SkippedEntries | undefined;
   readonly lastIndex: LogIndex;
   /** Whether the WAL has a snapshot record for the requested position. */
   readonly foundStart: boolean;
@@ -25,31 +27,46 @@ export interface WalContent {
  *
  * @throws WalCorruptError, WalError, DiskError
  */
-export function readWal(disk: Disk, directory: string, from: LogPosition): WalContent {
+export function readWal(disk: Disk, directory: string, from: LogPosition, skips?: SkipRule): WalContent {
   const segments = openForReading(disk, directory, segmentsFrom(disk, directory, from.index));
   try {
-    const replay = new Replay(from);
+    const replay = new Replay(from, skips);
     const { torn } = walk(segments, (reader) => replay.visit(reader));
-    const { metadata = new Uint8Array(0), hardState, entries, lastIndex, foundStart } = replay;
-    return { metadata, hardState, entries, lastIndex, foundStart, torn };
+    const { metadata = new Uint8Array(0), hardState, window, lastIndex, foundStart } = replay;
+    const { entries, skipped } = window;
+    return { metadata, hardState, entries, skipped, lastIndex, foundStart, torn };
   } finally {
     closeAll(segments);
   }
 }
 
+/**
+ * Returns the records of all segments, oldest first, up to a torn one. It reads only as far as the caller iterates.
+ * The data of a record is valid until the next one is read.
+ *
+ * @throws WalCorruptError, DiskError
+ */
+export function* recordsIn(disk: Disk, directory: string): Generator<Pick<WalRecord, "type" | "data">, void> {
+  let crc = 0;
+  for (const { name } of listSegments(disk, directory)) {
+    const file = disk.open(`${directory}/${name}`, "read");
+    try {
+      const reader = new SegmentReader(file, `${directory}/${name}`, crc, true);
+      let outcome = reader.next();
+      for (; outcome === "record"; outcome = reader.next())
+        yield { type: reader.type as RecordType, data: reader.buffer.subarray(reader.from, reader.to) };
+      if (outcome === "torn") return;
+      crc = reader.crc;
+    } finally {
+      file.close();
+    }
+  }
+}
+
 /** Returns the metadata, and reads only the beginning of the oldest segment. @throws WalCorruptError, WalError, DiskError */
 export function readMetadata(disk: Disk, directory: string): Uint8Array {
-  const segments = openForReading(disk, directory, listSegments(disk, directory).slice(0, 1));
-  try {
-    for (const { file, path } of segments) {
-      const reader = new SegmentReader(file, path, 0);
-      while (reader.next() === "record")
-        if (reader.type === RecordType.metadata) return reader.buffer.subarray(reader.from, reader.to);
-    }
-    throw new WalError("missing", `${directory}: there is no metadata`);
-  } finally {
-    closeAll(segments);
-  }
+  for (const { type, data } of recordsIn(disk, directory)) if (type === RecordType.metadata) return data;
+  throw new WalError("missing", `${directory}: there is no metadata`);
 }
 
 /** One record of the file. */

@@ -1,6 +1,7 @@
 /** Reads the segments in order, and collects the state with which Raft starts. */
 import { CorruptError, type Disk, type DiskFile, type LogIndex, noMember } from "@quorate/base";
 import { decodeEntry, decodeHardState, type Entry, type HardState, hardStateSize } from "@quorate/raft";
+import { EntryWindow, type SkipRule } from "./entry-window.ts";
 import { WalCorruptError, WalError } from "./errors.ts";
 import { RecordType } from "./frame.ts";
 import { type SegmentName, checkSequence, listSegments } from "./segment-name.ts";
@@ -39,11 +40,16 @@ export type ReadObserver = (doneBytes: number, allBytes: number) => void;
 
 const progressBytes = 1024 * 1024;
 
-/** Calls `visit` for each record of the segments. Only the last segment may end with a torn record. */
+/**
+ * Calls `visit` for each record of the segments. Only the last segment may end with a torn record.
+ *
+ * @param lends see `SegmentReader`.
+ */
 export function walk(
   segments: readonly OpenSegment[],
   visit: (reader: SegmentReader) => void,
   onRead: ReadObserver = () => undefined,
+  lends = false,
 ): WalkResult {
   const allBytes = segments.reduce((sum, { file }) => sum + file.size(), 0);
   let earlierBytes = 0;
@@ -53,7 +59,7 @@ export function walk(
   let end = 0;
   let hasHeader = false;
   segments.forEach(({ path, file }, number) => {
-    const reader = new SegmentReader(file, path, crc);
+    const reader = new SegmentReader(file, path, crc, lends);
     let records = 0;
     let outcome = reader.next();
     while (outcome === "record") {
@@ -101,7 +107,7 @@ export class Replay {
   metadata: Uint8Array | undefined;
   hardState: HardState = emptyHardState;
   /** Entries after the start that no later record has replaced. */
-  readonly entries: Entry[] = [];
+  readonly window: EntryWindow;
   /** Index of the last entry or snapshot. */
   lastIndex: LogIndex;
   /** Whether the WAL has a snapshot record for the start. */
@@ -111,8 +117,9 @@ export class Replay {
   /** The newest snapshot after the start that is not committed yet. */
   #uncommittedSnapshot: SnapshotRecord | undefined;
 
-  constructor(from: LogPosition) {
+  constructor(from: LogPosition, skips?: SkipRule) {
     this.#from = from;
+    this.window = new EntryWindow(from.index, skips);
     this.lastIndex = from.index;
   }
 
@@ -150,19 +157,17 @@ export class Replay {
     if (entry.index === 0 || entry.term === 0) throw new CorruptError("entry", "it has no index or no term");
     this.lastIndex = entry.index;
     const slot = entry.index - this.#from.index - 1;
-    const { entries } = this;
+    const { window } = this;
     if (slot < 0) {
       // An entry replaces all entries after it, including those that were already read.
-      entries.length = 0;
+      window.cutAfter(this.#from.index);
       this.#termAtStart = slot === -1 ? entry.term : -1;
       return;
     }
-    if (slot > entries.length) {
-      const last = this.#from.index + entries.length;
-      throw new CorruptError("entry", `index ${entry.index} does not follow ${last}`);
-    }
-    entries.length = slot;
-    entries.push(entry);
+    if (entry.index > window.lastIndex + 1)
+      throw new CorruptError("entry", `index ${entry.index} does not follow ${window.lastIndex}`);
+    window.cutAfter(entry.index - 1);
+    window.push(entry, this.hardState.commit);
   }
 
   #onState(state: HardState): void {
@@ -175,7 +180,7 @@ export class Replay {
     const record = this.#uncommittedSnapshot;
     if (record === undefined || record.index > this.hardState.commit) return;
     this.#uncommittedSnapshot = undefined;
-    if (this.entries[record.index - this.#from.index - 1]?.term !== record.term) this.entries.length = 0;
+    if (this.window.termAt(record.index) !== record.term) this.window.cutAfter(this.#from.index);
   }
 
   /**
@@ -194,7 +199,7 @@ export class Replay {
       const message = `the snapshot at index ${record.index} has term ${record.term} in the WAL, not ${this.#from.term}`;
       throw new WalError("snapshot", message);
     }
-    if (this.#termAtStart !== record.term) this.entries.length = 0;
+    if (this.#termAtStart !== record.term) this.window.cutAfter(this.#from.index);
     this.#termAtStart = record.term;
     this.foundStart = true;
   }
@@ -245,7 +250,7 @@ export function validSnapshots(disk: Disk, directory: string, onRead?: ReadObser
       if (type === RecordType.snapshot) records.push(decodeSnapshotRecord(buffer, from, to, "snapshot record"));
       else if (type === RecordType.state) state = readState(buffer, from, to, state);
     };
-    walk(segments, visit, onRead);
+    walk(segments, visit, onRead, true);
   } finally {
     closeAll(segments);
   }

@@ -19,7 +19,7 @@ async function damaged(batches, number, offset, bytes) {
   return disk;
 }
 
-const indexesIn = (disk) => salvageWal(disk, "/wal").entries.map(({ index }) => index);
+const indexesIn = (disk) => [...salvageWal(disk, "/wal").entriesIn(disk, 0)].map(({ index }) => index);
 const five = [ofTerm(2, 1, 2, 3, 4, 5)];
 
 test.each([

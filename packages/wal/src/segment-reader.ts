@@ -37,6 +37,8 @@ export class SegmentReader {
   readonly #size: number;
   #chunk: Uint8Array = emptyBytes;
   #chunkAt = 0;
+  /** The memory of all chunks, if the caller keeps no part of a record. */
+  #shared: Uint8Array | undefined;
 
   /** Position of the current record's frame. After "end" and "torn", the end of the last valid record. */
   offset = 0;
@@ -46,7 +48,7 @@ export class SegmentReader {
   crc: number;
   type = 0;
   /**
-   * The data of the current record is `[from, to)` of `buffer`. The buffer never changes, so callers can keep parts.
+   * The data of the current record is `[from, to)` of `buffer`. Callers can keep parts, unless the reader `lends`.
    */
   buffer: Uint8Array = emptyBytes;
   from = 0;
@@ -58,8 +60,12 @@ export class SegmentReader {
   #headerEnd = 0;
   #recordCrc = 0;
 
-  /** @param crc checksum at the end of the previous segment, or 0 for the first one. */
-  constructor(file: DiskFile, path: string, crc: number) {
+  /**
+   * @param crc checksum at the end of the previous segment, or 0 for the first one.
+   * @param lends a record is valid only until the next one is read. The reader then leaves no garbage.
+   */
+  constructor(file: DiskFile, path: string, crc: number, lends = false) {
+    this.#shared = lends ? emptyBytes : undefined;
     this.#file = file;
     this.path = path;
     this.#size = file.size();
@@ -268,9 +274,9 @@ export class SegmentReader {
   #load(offset: number, length: number): number {
     const at = offset - this.#chunkAt;
     if (at >= 0 && at + length <= this.#chunk.length) return at;
-    // Allocate new memory each time, because entries use parts of the old chunk.
     const size = Math.min(this.#size - offset, Math.max(chunkBytes, length));
-    this.#chunk = new Uint8Array(size);
+    if (this.#shared !== undefined && this.#shared.length < size) this.#shared = new Uint8Array(size);
+    this.#chunk = this.#shared?.subarray(0, size) ?? new Uint8Array(size);
     this.#chunkAt = offset;
     const count = this.#file.readAt(this.#chunk, offset);
     if (count < size) this.#corrupt("the file became shorter while it was being read");

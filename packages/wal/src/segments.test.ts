@@ -1,5 +1,5 @@
 import { DiskError } from "@quorate/base";
-import { MemoryDisk } from "@quorate/base/testing";
+import { MemoryDisk, WatchedDisk } from "@quorate/base/testing";
 import { beforeEach, describe, expect, test } from "vitest";
 import { logStart, readRecords, readWal, segmentName, validSnapshots, Wal, WalError } from "./index.ts";
 import { putFile } from "./testing/golden.ts";
@@ -141,6 +141,29 @@ describe("segments", () => {
     expect(namesIn(full).filter((name) => name.endsWith(".wal")).length).toBeGreaterThan(1);
     await wal.close();
   });
+
+  test.each([
+    [1.5 * small.segmentBytes, true],
+    [1.5 * small.segmentBytes - 1, false],
+  ])(
+    "with %d free bytes, the WAL changes its segments, and whether it reserves their space is %s",
+    async (free, reserves) => {
+      const watched = Object.assign(new WatchedDisk(), { free });
+      const reserved: string[] = [];
+      watched.onStep = ({ operation, path }) => {
+        if (operation === "allocate") reserved.push(path);
+      };
+      const wal = await Wal.create(watched, directory, metadata, small);
+      await fill(wal, 1, 40);
+      await wal.close();
+      expect([namesIn(watched).length > 2, reserved.length > 0]).toEqual([true, reserves]);
+      watched.free = 0;
+      reserved.length = 0;
+      const opened = await Wal.open(watched, directory, logStart, small);
+      await opened.wal.close();
+      expect([opened.entries.length, reserved]).toEqual([40, []]);
+    },
+  );
 
   test("purge removes the oldest released segments, but none that the next start needs", async () => {
     const wal = await Wal.create(disk, directory, metadata, small);

@@ -28,6 +28,7 @@ import {
 import type { Entry, HardState } from "@quorate/raft";
 import { createWalDirectory } from "./create.ts";
 import { EntryIndex, readExtent } from "./entry-index.ts";
+import type { SkippedEntries, SkipRule } from "./entry-window.ts";
 import { asError, WalError } from "./errors.ts";
 import { FrameBuffer, RecordType } from "./frame.ts";
 import { NextSegment } from "./next-segment.ts";
@@ -51,6 +52,8 @@ export interface WalOptions {
   readonly writeObserver?: WriteObserver;
   /** Receives the progress of opening a WAL. */
   readonly onRead?: ReadObserver;
+  /** The entries that the opening leaves out. Default: none. */
+  readonly skips?: SkipRule;
   readonly logger?: Logger;
 }
 
@@ -60,8 +63,9 @@ export interface OpenedWal {
   /** `etcdserverpb.Metadata`, which contains the IDs of the member and the cluster. */
   readonly metadata: Uint8Array;
   readonly hardState: HardState;
-  /** The entries after the requested position, without a gap. */
+  /** The entries after the requested position or after `skipped`, without a gap. */
   readonly entries: Entry[];
+  readonly skipped: SkippedEntries | undefined;
   /** An incomplete record that was removed. The old segment was copied to `<name>.broken` before. */
   readonly repaired: TornRecord | undefined;
 }
@@ -161,11 +165,12 @@ export class Wal {
    */
   static async open(disk: Disk, directory: string, from: LogPosition, options: WalOptions = {}): Promise<OpenedWal> {
     const bytes = options.segmentBytes ?? segmentBytesDefault;
-    const { start, entries, repaired } = await openSegments(disk, directory, from, bytes, options.onRead);
+    const { start, window, repaired } = await openSegments(disk, directory, from, bytes, options);
+    const { entries, skipped } = window;
     const logger = options.logger ?? silentLogger;
     if (repaired !== undefined) logger.log("warn", "repaired WAL", { path: repaired.file, ...repaired });
     const wal = new Wal(disk, directory, start, options);
-    return { wal, metadata: start.metadata, hardState: start.hardState, entries, repaired };
+    return { wal, metadata: start.metadata, hardState: start.hardState, entries, skipped, repaired };
   }
 
   /** Index of the last entry or snapshot. */
