@@ -22,7 +22,15 @@ export { makeDurableDirectory, type OpenedLog } from "./files/log-opening.ts";
 export { finalMembership, possibleMemberships } from "./files/logged-state.ts";
 export { missingVolume } from "./files/missing-volume.ts";
 export { defragmentFile, hashOfFile, migrateStorage, MigrationError, type OfflinePorts } from "./files/offline.ts";
-export { checkDirectory, checkOwner, isDamage, pathsOf, prepareDirectory, toBootError } from "./files/opening.ts";
+export {
+  checkDirectory,
+  checkOwner,
+  checkPairing,
+  isDamage,
+  pathsOf,
+  prepareDirectory,
+  toBootError,
+} from "./files/opening.ts";
 export { adviseOther, adviseSelf, ownMachine } from "./files/own-machine.ts";
 export {
   type FormerMember,
@@ -152,6 +160,7 @@ export {
 export { forcedKey, forcedPrefix, replacedKey, replacingKey } from "./records/row-keys.ts";
 export {
   bootstrapRow,
+  changedSettings,
   checkSettings,
   compactsNearQuota,
   listSettings,
@@ -172,3 +181,4 @@ export {
   stoppingRow,
 } from "./records/spares.ts";
 export { largestOdd, spread, votersInZoneOf } from "./records/spreading.ts";
+export { mayRepeatRevisions } from "./records/repeated-revisions.ts";

@@ -219,6 +219,18 @@ test.each([
   ["no database", database("missing"), { name: "critical database-missing /d1", steps: [mount, ...keep] }],
   ["a damaged database", database("damaged"), { name: "critical database-damaged /d1", steps: keep }],
   [
+    "a restored database next to the old WAL",
+    database("foreign"),
+    {
+      name: "critical database-foreign /d1",
+      steps: [
+        "if you want the restore: Stop all members…",
+        "if you want the data from before the restore: Put the former…",
+        ...keep.slice(1),
+      ],
+    },
+  ],
+  [
     "a damaged database and no WAL",
     { ...database("damaged"), ...log("missing") },
     { name: "critical database-damaged /d1", steps: [mount, ...keep] },
@@ -237,6 +249,13 @@ test.each([
   expectFindings(report.findings, [finding]);
   expect(report.summary).toBe("2 of 3 directories can start a member.");
   expect(report.recovery.steps[0].text).toContain("2 of 3 voters, which is a quorum");
+});
+
+test("a WAL in the data directory of a member with --wal-dir is moved, and needs no salvage", () => {
+  const report = reportOf([dir(1, { emptyWalDir: "/wal", db: { members: records(1) } })]);
+  const steps = ["if the member has run with --wal-dir…", "$ mkdir -p /wal && mv /d1/member/wal/*.wal /wal"];
+  expectFindings(report.findings, [{ name: "critical log-misplaced /d1", steps }]);
+  expectDetails(report.recovery, { steps: quorum("1 of 1 voter") });
 });
 
 const alone = { members: records(1) };

@@ -66,6 +66,55 @@ function returnStep(
   return { text, onlyIf: "the others have a quorum" };
 }
 
+function foreignFinding(
+  { path, databasePath }: ExaminedDirectory,
+  machine: AdvisedMachine,
+  evidence: readonly string[],
+  others: readonly Step[],
+): Finding {
+  const how =
+    machine.startMode === "start"
+      ? "start the machines, and run `quorate init --from BACKUP`"
+      : "restore the whole directory of each with `quorateutl snapshot restore`";
+  const steps = [
+    {
+      text: `Stop all members, move their data directories and any --wal-dir away, and ${how}.`,
+      onlyIf: "you want the restore",
+    },
+    {
+      text: `Put the former database back as ${databasePath}. Without it, take the next steps.`,
+      onlyIf: "you want the data from before the restore",
+    },
+    ...others,
+  ];
+  return critical("database-foreign", path, {
+    title: `the WAL of ${path} was not written with its database`,
+    evidence,
+    steps,
+  });
+}
+
+function misplacedFindings({ path, walDir, emptyWalDir }: ExaminedDirectory): Finding[] {
+  if (emptyWalDir === undefined) return [];
+  const steps = [
+    {
+      text: `Mount the volume of ${emptyWalDir}, and run doctor again.`,
+      onlyIf: "the member has run with --wal-dir since its last restore",
+    },
+    {
+      text: "Move the WAL before you take the other steps. Or start the member without --wal-dir.",
+      command: `mkdir -p ${shellWord(emptyWalDir)} && mv ${shellWord(walDir)}/*.wal ${shellWord(emptyWalDir)}`,
+    },
+  ];
+  return [
+    critical("log-misplaced", path, {
+      title: `the WAL lies in ${walDir}, as after a restore without --wal-dir`,
+      evidence: [`${emptyWalDir} has no log`],
+      steps,
+    }),
+  ];
+}
+
 function damageOf(one: ExaminedDirectory, machine: AdvisedMachine, remedy: Remedy<StoppedMember>): Finding {
   const { path, log, database } = one;
   const parts = [database, log].filter(isUnreadable);
@@ -93,6 +142,7 @@ function damageOf(one: ExaminedDirectory, machine: AdvisedMachine, remedy: Remed
   }
   const copy = actionSteps(machine, ["keep-copy"]).map(({ text, command = "" }) => ({ text, command }));
   const steps = [...(has("missing") ? [mount] : []), ...copy, ...rejoinSteps(remedy, machine)];
+  if (has("foreign")) return foreignFinding(one, machine, evidence, rejoinSteps(remedy, machine));
   if (!isUnreadable(log) && !isUnreadable(database)) {
     const ahead = [`the database has entry ${database.index}, but the WAL ends at ${log.last.index}`];
     return critical("log-truncated", path, { title: `the WAL in ${path} has lost its end`, evidence: ahead, steps });
@@ -283,6 +333,7 @@ export function directoryReport(directories: readonly ExaminedDirectory[], hashe
     ...directories.flatMap((one) =>
       freeSpaceFindings(one.path, one.freeSpace ?? [], partsOf(one).database?.bytes ?? 0),
     ),
+    ...directories.flatMap(misplacedFindings),
     ...directories.filter((one) => !isIntact(one)).map((one) => damageOf(one, machineAt(one), remedy)),
     ...(comparisons.length > 0 ? comparisons : twinFindings(holders)),
     ...holders.flatMap((one) => (isIntact(one.directory) ? stateFindings(one, one.directory, remedy) : [])),
@@ -291,6 +342,7 @@ export function directoryReport(directories: readonly ExaminedDirectory[], hashe
   ];
   const isDecided = data.length === 0 && (remedy.kind === "start" || !directories.some(isUnseen));
   const recovery = isDecided ? recoveryAdvice(remedy, holders) : undefined;
-  const summary = `${whole.length} of ${directories.length} ${plural(directories.length, "directory", "directories")} can start a member.`;
+  const startable = whole.filter(({ emptyWalDir }) => emptyWalDir === undefined);
+  const summary = `${startable.length} of ${directories.length} ${plural(directories.length, "directory", "directories")} can start a member.`;
   return { summary, findings: bySeverity(findings), unchecked: [], ...(recovery && { recovery }) };
 }

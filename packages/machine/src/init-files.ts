@@ -17,6 +17,7 @@ import {
   removeLeftovers,
   removeOwn,
   type RestorePorts,
+  revisionGap,
   toJsonValue,
   unfinishedRestore,
   writeCheckedJson,
@@ -65,6 +66,8 @@ export async function bootstrapDirectory(
     // The command has checked the file, and this machine has checked its copy.
     skipChecksum: true,
     bumpRevision: reservation.backup.bump,
+    // The command takes the fixed gap only if it cannot use its clock.
+    isByClock: reservation.backup.bump !== revisionGap,
     dropsSpaceAlarms: true,
   };
   const target = { dataDir, walDir, cluster, memberId, ...(walSegmentBytes && { walSegmentBytes }) };

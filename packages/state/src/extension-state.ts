@@ -6,6 +6,7 @@
  * rows      {"wantsCopy":false,"rows":[[key, value, rank], …]}
  * lineage   [[term, from, to, …], …]
  * written   "<last write of a client> <applied index>"         counts only with the index of the stamp
+ * risen     "<revision>"                                       see `markRisen`
  * exported  "<applied index> <its revision> <last revision>"   see `ExportMark`
  * ```
  *
@@ -13,7 +14,17 @@
  * clusters. So it counts only if its stamp matches the rest of the database. For the same reason, these rows never
  * decide the outcome of an entry that etcd applies too.
  */
-import { type ClusterId, hexId, type LogIndex, type MemberId, type Term, utf8Decode, utf8Encode } from "@quorate/base";
+import {
+  type ClusterId,
+  hexId,
+  type LogIndex,
+  type MemberId,
+  parseHexId,
+  type Term,
+  toClusterId,
+  utf8Decode,
+  utf8Encode,
+} from "@quorate/base";
 import { exportMarkOf } from "@quorate/mvcc";
 import { isByOperator, Lineage, spansFromJson, spansToJson } from "./lineage.ts";
 import type { StateTable } from "./ports.ts";
@@ -94,6 +105,27 @@ function recoveriesIn(lineageText: string): string[] {
     return spans
       .filter((span) => span.term > 1 && isByOperator(span))
       .map(({ mark, revision }) => `${mark}:${revision}`);
+  } catch {
+    return [];
+  }
+}
+
+/** Returns what the stamp names, also if it is stale. Undefined if Quorate has never written to the database. */
+export function storedStamp(
+  table: Pick<ExtensionTable, "get">,
+): { readonly clusterId: ClusterId; readonly index: LogIndex; readonly revision: number } | undefined {
+  const [cluster = "", index, , revision] = utf8Decode(table.get(keys.stamp) ?? new Uint8Array(0)).split(" ");
+  const id = parseHexId(cluster);
+  return id === undefined
+    ? undefined
+    : { clusterId: toClusterId(id), index: Number(index), revision: Number(revision) };
+}
+
+/** Returns the rows in the bucket, also if it is stale. */
+export function storedExtensionRows(table: Pick<ExtensionTable, "get">): ExtensionRow[] {
+  try {
+    const stored = JSON.parse(utf8Decode(table.get(keys.rows) ?? new Uint8Array(0))) as Record<string, unknown>;
+    return rowsFromJson(stored["rows"]);
   } catch {
     return [];
   }

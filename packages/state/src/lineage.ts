@@ -32,7 +32,8 @@ const kept = { oldest: 8, all: 128 } as const;
 /** Requests have their ID at one of their ends. */
 const markedBytes = 256;
 
-function markOf({ term, data }: Entry): number {
+/** Returns the checksum that `Span.mark` has for this entry. */
+export function markOfEntry({ term, data }: Entry): number {
   // The first entries contain the names of the members, and members may differ in those.
   if (term === 1) return 0;
   const head = crc32cUpdate(0, data, 0, Math.min(data.length, markedBytes));
@@ -86,7 +87,7 @@ export class Lineage {
     span.to = index;
     if (span.markIndex > 0 || !span.isWhole || entry.data.length === 0) return;
     span.markIndex = index;
-    span.mark = markOf(entry);
+    span.mark = markOfEntry(entry);
     this.isChanged = true;
   }
 

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { layoutWarnings } from "@quorate/api";
 import { escapeControls, silentLogger } from "@quorate/base";
+import { bootstrapRow, changedSettings } from "@quorate/datadir";
 import { initCluster, type InitResult } from "@quorate/machine";
 import { evictedHosts, type OpenedBackup, openInitBackup } from "@quorate/daemon/start";
 import { pointOptions } from "../backup/flags.ts";
@@ -22,6 +23,9 @@ interface InitContext extends LifecycleContext {
 const wrongClock =
   "Warning: the clock of this machine is wrong, or the backup is ahead of it. If clients have seen a higher revision " +
   "after an earlier restore, restart those that watch.\n";
+
+const compactionNote =
+  "Near its quota or its memory limit, the cluster compacts its oldest revisions. `quoratectl cluster set compact-near-quota=off` keeps all.";
 
 async function openBackup({ io, options, ports }: LifecycleContext, path: string): Promise<OpenedBackup | undefined> {
   if (path === "") {
@@ -53,9 +57,10 @@ function notesOn({ isNew, hasLeader, members }: InitResult, backup: OpenedBackup
     const warnings = layoutWarnings(
       members.map(({ zone, isVoter }) => ({ role: isVoter ? "voter" : "learner", zone, half: "" })),
     );
+    const settings = changedSettings(backup?.content.settingRows ?? [], [bootstrapRow]);
     return [
-      ...(backup === undefined ? [] : contentLines(backup.content, backup.bump)),
-      "Near its quota or its memory limit, the cluster compacts its oldest revisions. `quoratectl cluster set compact-near-quota=off` keeps all.",
+      ...(backup === undefined ? [] : contentLines(backup.content, backup.bump, settings)),
+      ...(settings.some(({ name }) => name === "compact-near-quota") ? [] : [compactionNote]),
       ...warnings.map(({ problem, advice }) => escapeControls(`Warning: ${problem}. ${advice}`)),
     ];
   }

@@ -62,6 +62,12 @@ export async function runSalvage(c: UtlContext): Promise<number> {
     throw toCommandError(error);
   });
   c.io.out(`Saved revision ${found.revision} to ${backupPath}. Entries taken from the WAL: ${found.replayed}.\n`);
+  if (found.isRestoredAgain) {
+    c.io.err(
+      "Warning: the WAL began with another restore than the database. The result is right only if both had the same " +
+        "backup and the same revision.\n",
+    );
+  }
   if (found.stranded > 0) {
     c.io.err(
       `Warning: entry ${found.index + 1} is missing, so ${found.stranded} later entries of the WAL were not applied. ` +

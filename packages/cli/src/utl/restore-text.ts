@@ -1,7 +1,7 @@
 /** What a restore tells the operator. */
-import { type AlarmMember, AlarmType, shellWord } from "@quorate/api";
-import { CorruptError, DiskError, hexId, plural } from "@quorate/base";
-import { type BackupContent, BootError, type NewCluster, RestoreError } from "@quorate/datadir";
+import { type AlarmMember, AlarmType, type Setting, shellWord } from "@quorate/api";
+import { CorruptError, DiskError, escapeControls, hexId, plural } from "@quorate/base";
+import { type BackupContent, BootError, changedSettings, type NewCluster, RestoreError } from "@quorate/datadir";
 import { ValueError } from "@quorate/config";
 import { CommandError, Exit } from "../io.ts";
 import { diskText } from "../system-words.ts";
@@ -38,8 +38,17 @@ function alarmLines(alarms: readonly AlarmMember[]): string[] {
   return lines.length === 0 ? ["Alarms     The backup has none."] : lines;
 }
 
-/** Says what the new cluster does with the content of the backup. */
-export function contentLines(content: BackupContent, bump: number): string[] {
+/**
+ * Says what the new cluster does with the content of the backup.
+ *
+ * @param settings those that differ from the defaults.
+ */
+export function contentLines(
+  content: BackupContent,
+  bump: number,
+  settings: readonly Setting[] = changedSettings(content.settingRows),
+): string[] {
+  const kept = settings.map(({ name, value }) => shellWord(escapeControls(`${name}=${value}`))).join(" ");
   const { revision, leases, alarms } = content;
   const next = revision + bump;
   return [
@@ -55,6 +64,7 @@ export function contentLines(content: BackupContent, bump: number): string[] {
     ...(content.usesAuthentication
       ? ["Users      Authentication is enabled, with the users and passwords of the backup. All clients log in again."]
       : []),
+    ...(kept === "" ? [] : [`Settings   The cluster keeps ${kept}. \`quoratectl cluster set\` changes them.`]),
   ];
 }
 

@@ -89,6 +89,8 @@ interface Target {
   readonly name: string;
   readonly dataDir: string;
   readonly bump: number;
+  /** False for printed commands too, because they can be used again. */
+  readonly isByClock: boolean;
   readonly dropsSpaceAlarms: boolean;
 }
 
@@ -99,7 +101,7 @@ function ownWalDir(c: UtlContext, dataDir: string): string | undefined {
 }
 
 async function restore(c: UtlContext, backupPath: string, target: Target, ports: RestorePorts): Promise<void> {
-  const { cluster, name, dataDir, bump, dropsSpaceAlarms } = target;
+  const { cluster, name, dataDir, bump, isByClock, dropsSpaceAlarms } = target;
   const member = cluster.members.find((one) => one.name === name);
   invariant(member !== undefined, "the member to restore belongs to the cluster");
   await restoreBackup(
@@ -112,6 +114,7 @@ async function restore(c: UtlContext, backupPath: string, target: Target, ports:
       skipChecksum: c.options.bool("skip-hash-check"),
       bumpRevision: bump,
       marksCompacted: c.options.bool("mark-compacted"),
+      isByClock,
       dropsSpaceAlarms,
     },
     ports,
@@ -162,7 +165,13 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
   const ids = newCluster(cluster, token);
   // etcdutl does not raise the revision, and etcd would not notice that its peer has. It does refuse another cluster ID.
   const { clusterId } = isChosen && cluster.size > 1 ? newCluster(cluster, `${token} ${revision + bump}`) : ids;
-  const target = { cluster: { ...ids, clusterId }, name, bump, dropsSpaceAlarms: false };
+  const target = {
+    cluster: { ...ids, clusterId },
+    name,
+    bump,
+    isByClock: warning === undefined,
+    dropsSpaceAlarms: false,
+  };
   logger.log("info", "restoring snapshot", fields);
   await restore(c, backupPath, { ...target, dataDir }, { ...ports, logger });
   for (const member of target.cluster.members) {
@@ -347,7 +356,7 @@ async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports 
   }
   const name = options.string("name");
   const dataDir = options.string("data-dir") || `${name}.etcd`;
-  await restore(c, backupPath, { cluster, name, dataDir, bump, dropsSpaceAlarms: true }, ports);
+  await restore(c, backupPath, { cluster, name, dataDir, bump, isByClock: false, dropsSpaceAlarms: true }, ports);
   const start = `--name ${shellWord(name)} --data-dir ${shellWord(dataDir)}`;
   c.io.out(lines(`Restored member ${name} to ${dataDir}.`, "", ...facts, ""));
   c.io.out(lines(`Start it with its usual flags and: ${start}`));

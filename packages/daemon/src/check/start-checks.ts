@@ -4,6 +4,7 @@ import { goErrorText, isSelfSigned, type MemberUrl, type ServerConfig, type TlsC
 import {
   checkDirectory,
   checkOwner,
+  checkPairing,
   loggedMemberId,
   missingVolume,
   pathsOf,
@@ -104,6 +105,7 @@ async function checkData({ config, authVariable, service }: CheckedStart, logger
     logger.log("warn", "the data directory is empty, so this machine starts as a new member");
     return [];
   }
+  await checkPairing(options, { disk, clock, logger: silentLogger });
   const [id, stored] = [await loggedMemberId(options, disk), await storedMember(options, { disk, clock })];
   if (id === undefined || stored === undefined) return [];
   const hasOthers = config.peers !== "" || options.initialCluster.size !== 1 || stored.otherUrls.length > 0;

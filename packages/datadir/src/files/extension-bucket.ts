@@ -1,6 +1,6 @@
 /** Connects the extension state, which etcd does not have, to its bucket. */
 import type { Backend } from "@quorate/backend";
-import { type ClusterId, crc32cUpdate, emptyBytes, utf8Encode } from "@quorate/base";
+import { type ClusterId, crc32cUpdate, emptyBytes, type LogIndex, utf8Decode, utf8Encode } from "@quorate/base";
 import type { MvccStore } from "@quorate/mvcc";
 import type { InitialState } from "@quorate/raft";
 import {
@@ -9,17 +9,21 @@ import {
   type ExtensionTable,
   type RestoreOrigin,
   type Span,
+  storedExtensionRows,
   userRecords,
   usesAuthentication,
 } from "@quorate/state";
+import { repeatedRevisionsRow } from "../records/repeated-revisions.ts";
+import { restoredSettingRows } from "../records/settings.ts";
 import { readOnlyTablesOf, type State } from "./database.ts";
 
 /** What is known about the entries that a database contains. Its own row `term` is not enough: etcd 3.4 leaves it old. */
-interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" | "entries"> {
+export interface KnownLog extends Pick<InitialState, "snapshotIndex" | "snapshotTerm" | "entries"> {
   /** The lineage of the database that a received one replaces. */
   readonly earlier?: readonly Span[];
 }
 
+type BoundState = Pick<State, "backend" | "stateMachine">;
 type StoreRevisions = Pick<MvccStore, "revision" | "compactRevision">;
 
 /** How many of the newest rows `originOf` hashes, to distinguish two backups with the same revision. */
@@ -77,10 +81,30 @@ export const originOf = (backend: Backend, store: StoreRevisions): RestoreOrigin
   setup: setupChecksum(backend),
 });
 
+const risenKey = utf8Encode("risen");
+
+/** Notes for the first start that a restore has taken this revision from the clock, so no client has seen it. */
+export function markRisen(backend: Backend, revision: number): void {
+  extensionTableOf(backend).put(risenKey, utf8Encode(String(revision)));
+}
+
+/** Begins the lineage and the rows of a restored cluster. The start does that, because etcd's tools restore backups too. */
+function beginRestored({ backend, stateMachine: { extension, store } }: BoundState, index: LogIndex): void {
+  const table = extensionTableOf(backend);
+  extension.lineage.beginRestored(index, originOf(backend, store));
+  const rows = restoredSettingRows(storedExtensionRows(table));
+  for (const { key, value, rank } of rows) extension.put(key, value, rank);
+  if (utf8Decode(table.get(risenKey) ?? emptyBytes) === String(store.revision)) table.put(risenKey, emptyBytes);
+  else {
+    const { key, value } = repeatedRevisionsRow(store.compactRevision);
+    extension.put(key, value, 0);
+  }
+}
+
 /**
  * Reads the bucket. If it is missing or stale, the lineage is rebuilt from the log, as far as the log reaches back.
  */
-export function openExtensionState(state: State, clusterId: ClusterId, log: KnownLog): void {
+export function openExtensionState(state: BoundState, clusterId: ClusterId, log: KnownLog): void {
   const { stateMachine, backend } = state;
   const { extension, appliedState } = stateMachine;
   if (extension.open(extensionTableOf(backend), clusterId, stateMachine.stamp)) return;
@@ -88,8 +112,12 @@ export function openExtensionState(state: State, clusterId: ClusterId, log: Know
   extension.lineage = new Lineage(earlier);
   extension.lineage.isChanged = true;
   const applied = entries.filter(({ index }) => index <= appliedState.index);
-  if (snapshotTerm === 1 && applied.length === 0 && earlier.length === 0)
-    extension.lineage.beginRestored(snapshotIndex, originOf(backend, stateMachine.store));
+  if (snapshotTerm === 1 && applied.length === 0 && earlier.length === 0) beginRestored(state, snapshotIndex);
   else extension.lineage.skipTo(snapshotIndex, snapshotTerm);
-  for (const entry of applied) extension.lineage.add(entry, 0);
+  for (const entry of applied) {
+    // The entries may have gaps, but include the first one of each term.
+    const last = extension.lineage.spans.at(-1);
+    if (last !== undefined) last.to = entry.index - 1;
+    extension.lineage.add(entry, 0);
+  }
 }

@@ -3,16 +3,21 @@ import {
   type ClusterId,
   type Disk,
   hexId,
+  type LogIndex,
   ProgressLog,
   type MemberId,
   parentDirectory,
   syncParent,
 } from "@quorate/base";
 import type { Entry, HardState, Snapshot } from "@quorate/raft";
-import { logStart, Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
+import { logStart, type SkippedEntries, Snapshotter, validSnapshots, Wal, type WalOptions } from "@quorate/wal";
 import type { StorageOptions, RemoteMember, StoragePorts } from "../options.ts";
 import { type FirstLogPlan, initialLog } from "./first-log.ts";
 import { loggedSnapshot } from "./logged-snapshot.ts";
+import { isAboutMembers } from "./older-members.ts";
+
+/** A start keeps at most this much of the applied entries. A member that lacks older ones gets a snapshot. */
+const appliedBytesMax = 32 * 1024 * 1024;
 
 /** An open log with its content. */
 export interface OpenedLog {
@@ -21,8 +26,12 @@ export interface OpenedLog {
   readonly clusterId: ClusterId;
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
+  /** Applied entries between `snapshot` and `entries`. Their landmarks include all that are about members. */
+  readonly skipped?: SkippedEntries | undefined;
   readonly snapshot: Snapshot | undefined;
   readonly remotes: readonly RemoteMember[];
+  /** It starts from the snapshot of a restore, and `bindLog` has not run yet. */
+  readonly isUnbound?: boolean;
 }
 
 /**
@@ -95,11 +104,13 @@ async function withProgress<T>(
   }
 }
 
+/** @param applied the last entry in the database. */
 export async function reopenLog(
   options: StorageOptions,
   ports: StoragePorts,
   walDir: string,
   snapshotter: Snapshotter,
+  applied: LogIndex,
 ): Promise<OpenedLog> {
   const { disk, logger } = ports;
   const records = await withProgress(ports, "looking for snapshots in the write-ahead log", (onRead) =>
@@ -108,8 +119,13 @@ export async function reopenLog(
   const withFile = snapshotter.load(records);
   const snapshot = loggedSnapshot(disk, walDir, records, withFile?.metadata ?? logStart) ?? withFile;
   const from = { index: snapshot?.metadata.index ?? 0, term: snapshot?.metadata.term ?? 0 };
+  const skips = {
+    before: applied,
+    bytesMax: Math.min(appliedBytesMax, options.memory.log),
+    isLandmark: isAboutMembers,
+  };
   const found = await withProgress(ports, "reading the write-ahead log", (onRead) =>
-    Wal.open(disk, walDir, from, { ...walOptions(options, ports), onRead }),
+    Wal.open(disk, walDir, from, { ...walOptions(options, ports), onRead, skips }),
   );
   const { nodeId: memberId, clusterId } = decodeMetadata(found.metadata);
   logger.log("info", "restarting local member", {
@@ -117,6 +133,7 @@ export async function reopenLog(
     "local-member-id": hexId(memberId),
     "commit-index": found.hardState.commit,
   });
-  const { wal, hardState, entries } = found;
-  return { wal, memberId, clusterId, hardState, entries, snapshot, remotes: [] };
+  const { wal, hardState, entries, skipped } = found;
+  const isUnbound = from.term === 1 && records.filter(({ index }) => index === from.index).length === 1;
+  return { wal, memberId, clusterId, hardState, entries, skipped, snapshot, remotes: [], isUnbound };
 }

@@ -1,12 +1,13 @@
 /** A start from a snapshot that has a record in the log, but no `.snap` file. etcd 3.7 no longer reads these files. */
 import { CorruptError, type Disk, emptyBytes } from "@quorate/base";
 import type { Snapshot } from "@quorate/raft";
-import { type LogPosition, readWal, type SnapshotRecord, WalError } from "@quorate/wal";
+import { type LogPosition, readWal, skipAll, type SnapshotRecord, WalError } from "@quorate/wal";
 
 function leadsTo(disk: Disk, walDir: string, from: LogPosition, { index, term }: LogPosition): boolean {
   try {
-    const { foundStart, entries } = readWal(disk, walDir, from);
-    return foundStart && entries[index - from.index - 1]?.term === term;
+    const isLandmark = (entry: LogPosition): boolean => entry.index === index;
+    const { foundStart, entries, skipped } = readWal(disk, walDir, from, { ...skipAll, isLandmark });
+    return foundStart && [...(skipped?.landmarks ?? []), ...entries].find(isLandmark)?.term === term;
   } catch (error) {
     if (error instanceof WalError || error instanceof CorruptError) return false;
     throw error;

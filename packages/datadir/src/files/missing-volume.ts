@@ -3,7 +3,7 @@ import type { Disk } from "@quorate/base";
 import { hasWal } from "@quorate/wal";
 import type { StorageOptions } from "../options.ts";
 import { readRemovalMarker } from "./removal-marker.ts";
-import { pathsOf } from "./opening.ts";
+import { misplacedLog, pathsOf } from "./opening.ts";
 import { unfinishedRestore } from "./removing.ts";
 
 /** Returns a text for the operator if only one of the two directories has files. That is no proof of damage. */
@@ -18,5 +18,8 @@ export function missingVolume(directories: Pick<StorageOptions, "dataDir" | "wal
   }
   if (!exists(snapDir) || disk.list(snapDir).length === 0 || readRemovalMarker(disk, dataDir) !== undefined)
     return undefined;
-  return `${snapDir} has files, but ${walDir} has no log; mount its volume, or move --data-dir away if the log is lost`;
+  return (
+    misplacedLog(directories, disk) ??
+    `${snapDir} has files, but ${walDir} has no log; mount its volume, or move --data-dir away if the log is lost`
+  );
 }

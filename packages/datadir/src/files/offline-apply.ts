@@ -11,7 +11,7 @@ const batchBytes = 16 * 1024 * 1024;
 export async function applyOffline(
   backend: Backend,
   stateMachine: StateMachine,
-  entries: readonly Entry[],
+  entries: Iterable<Entry>,
 ): Promise<void> {
   const { appliedState, membership, extension } = stateMachine;
   backend.onBeforeCommit = () => {

@@ -10,7 +10,7 @@ import {
   utf8Encode,
 } from "@quorate/base";
 import { type KvHash, MvccStore } from "@quorate/mvcc";
-import { EntryType } from "@quorate/raft";
+import { type Entry, EntryType } from "@quorate/raft";
 import {
   AppliedState,
   clusterVersionText,
@@ -21,7 +21,7 @@ import {
   RequestKind,
   type SemanticVersion,
 } from "@quorate/state";
-import { logStart, readWal, validSnapshots } from "@quorate/wal";
+import { logStart, readWal, skipAll, validSnapshots } from "@quorate/wal";
 import { newestRevision, rowsOf, tablesOf } from "./database.ts";
 import { defragmentAndLog } from "./defragmentation.ts";
 
@@ -122,10 +122,10 @@ export class MigrationError extends Error {
 /** Returns the oldest version that understands all entries since the last snapshot. */
 function versionOfLog(disk: Disk, walDir: string): SemanticVersion {
   const from = validSnapshots(disk, walDir).at(-1) ?? logStart;
-  const { entries } = readWal(disk, walDir, { index: from.index, term: from.term });
-  const isNew = entries.some(
-    ({ type, data }) => type === EntryType.normal && parseRaftRequest(data).kind === RequestKind.downgradeVersionTest,
-  );
+  const isLandmark = ({ type, data }: Entry): boolean =>
+    type === EntryType.normal && parseRaftRequest(data).kind === RequestKind.downgradeVersionTest;
+  const { entries, skipped } = readWal(disk, walDir, from, { ...skipAll, isLandmark });
+  const isNew = [...(skipped?.landmarks ?? []), ...entries].some(isLandmark);
   return { major: 3, minor: isNew ? 6 : 5, patch: 0 };
 }
 

@@ -93,6 +93,10 @@ function removesLastVoter(members: ClusterMembership, { type, nodeId }: Membersh
   return voters.length === 1 && voters[0] === nodeId;
 }
 
+/** Tells whether `replayChange` needs this entry. */
+export const isAboutMembers = ({ type, data }: Entry): boolean =>
+  type !== EntryType.normal || announcementOf(parseRaftRequest(data)) !== undefined;
+
 /** Applies what an entry changes about the members. */
 export function replayChange(members: ClusterMembership, index: LogIndex, entry: Entry): void {
   if (entry.type === EntryType.confChange) {

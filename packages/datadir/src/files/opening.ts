@@ -7,13 +7,15 @@ import {
   type Disk,
   DiskError,
   hexId,
+  invariant,
   type Logger,
+  type LogIndex,
   type MemberId,
   type Term,
 } from "@quorate/base";
 import { type ConfState, confStateText, type InitialState, type Snapshot } from "@quorate/raft";
 import { type MemberRecord, parseVersion, StateMachine, understands, UnsupportedEntryError } from "@quorate/state";
-import { Snapshotter, Wal, WalError } from "@quorate/wal";
+import { hasWal, type SkippedEntries, Snapshotter, Wal, WalError } from "@quorate/wal";
 import type { StorageOptions, RemoteMember, StoragePorts } from "../options.ts";
 import { BootError } from "./boot-error.ts";
 import { openState, restore, type State, type StorageEvents } from "./database.ts";
@@ -23,11 +25,13 @@ import { forgetIdentity, IdentityFile, publishedDisk } from "./identity-file.ts"
 import { createLog, makeDurableDirectory, type OpenedLog, reopenLog } from "./log-opening.ts";
 import { loggedMembers, type LoggedState, loggedState, possibleMemberships } from "./logged-state.ts";
 import { alignOlderMembers } from "./older-members.ts";
-import { openExtensionState } from "./extension-bucket.ts";
+import { type KnownLog, openExtensionState } from "./extension-bucket.ts";
 import { type DatabaseFiles, openReceivedDatabase } from "./received-database.ts";
 import { unfinishedRestore } from "./removing.ts";
 import { finishJump, unfinishedJump } from "./revision-jump.ts";
+import type { OfflinePorts } from "./offline.ts";
 import { adviseSelf } from "./own-machine.ts";
+import { bindLog, isUnusedRestoredLog, judgeLogFor, readDatabasePast } from "./pairing.ts";
 
 export interface StorageParts {
   readonly memberId: MemberId;
@@ -42,6 +46,7 @@ export interface StorageParts {
   readonly snapshotter: Snapshotter;
   /** The Raft snapshot from which the member starts. */
   readonly snapshot: Snapshot | undefined;
+  readonly skipped?: SkippedEntries | undefined;
   readonly databasePath: string;
   readonly state: State;
 }
@@ -68,11 +73,70 @@ export function pathsOf({
   return { walDir: walDir ?? `${dataDir}/member/wal`, snapDir, databasePath: `${snapDir}/db` };
 }
 
+/** Returns the directory of the log if it lies in the data directory, although `--wal-dir` names another one. */
+export function misplacedWalDir(
+  { dataDir, walDir }: Pick<StorageOptions, "dataDir" | "walDir">,
+  disk: Disk,
+): string | undefined {
+  const inner = `${dataDir}/member/wal`;
+  return walDir !== undefined && !hasWal(disk, walDir) && hasWal(disk, inner) ? inner : undefined;
+}
+
+/** Returns a text for the operator if `misplacedWalDir` finds a log. */
+export function misplacedLog(directories: Pick<StorageOptions, "dataDir" | "walDir">, disk: Disk): string | undefined {
+  const { walDir, snapDir } = pathsOf(directories);
+  const inner = misplacedWalDir(directories, disk);
+  if (inner === undefined) return undefined;
+  const found = `--wal-dir ${walDir} has no log; the log lies in ${inner}`;
+  const step = `move its files into ${walDir}, or start without --wal-dir`;
+  if (isUnusedRestoredLog(disk, inner, snapDir)) return `${found}, because the restore ran without --wal-dir; ${step}`;
+  return `${found}; ${step}; but if this member has already run with --wal-dir, that log is outdated, so mount the volume of ${walDir}`;
+}
+
+/** Returns the steps for a database whose log was not written with it. */
+function pairingAdvice(options: StorageOptions, disk: Disk): string {
+  const { walDir, snapDir } = pathsOf(options);
+  const inner = `${options.dataDir}/member/wal`;
+  if (options.walDir !== undefined && isUnusedRestoredLog(disk, inner, snapDir))
+    return `the log of the restore lies in ${inner}; move the files in ${walDir} away and keep them, and move those of ${inner} there`;
+  const moved = options.walDir === undefined ? "data directory" : "data directory and --wal-dir";
+  const restore =
+    options.seedPeers === undefined
+      ? `restore the whole directory of each with \`quorateutl snapshot restore\`${options.walDir === undefined ? "" : " and --wal-dir"}`
+      : "start the machines, and run `quorate init --from BACKUP`";
+  const hasOthers = options.seedPeers !== undefined || options.initialCluster.size > 1;
+  const rejoin = hasOthers
+    ? `, or if the other members have a quorum, ${adviseSelf(options, "move-away", "rejoin")}`
+    : "";
+  return (
+    `to restore the cluster, stop all members, move the ${moved} of each away, ${restore}; ` +
+    `to go on without the restore, put the former database back${rejoin}`
+  );
+}
+
+/**
+ * Refuses a restored database next to a log that was not written with it. That is no damage which `quorate start` may
+ * repair: each member in turn would join the old cluster again, and the restore would be undone without an error.
+ *
+ * @returns the last entry in the database, or 0 if it cannot be read. @throws BootError
+ */
+export async function checkPairing(options: StorageOptions, ports: OfflinePorts): Promise<LogIndex> {
+  const paths = pathsOf(options);
+  const database = await readDatabasePast(paths.databasePath, ports);
+  if (judgeLogFor(database, ports.disk, paths) === undefined) return database?.index ?? 0;
+  throw new BootError(
+    `--data-dir: ${paths.databasePath} comes from a restore or from another cluster, and the log in ${paths.walDir} ` +
+      `was not written with it; nothing was changed; ${pairingAdvice(options, ports.disk)}`,
+  );
+}
+
 /** Returns whether the directory has a log. @throws BootError if it has none, and must not get a new one. */
 export function checkDirectory(options: StorageOptions, disk: Disk): boolean {
   const { walDir, databasePath } = pathsOf(options);
   const hasLog = disk.info(walDir) !== undefined && disk.list(walDir).some((name) => name.endsWith(".wal"));
   const hadDatabase = (disk.info(databasePath)?.size ?? 0) > 0;
+  const misplaced = misplacedLog(options, disk);
+  if (misplaced !== undefined) throw new BootError(misplaced);
   if (!hasLog && hadDatabase) {
     throw new BootError(
       `--data-dir: ${databasePath} exists, but ${walDir} has no log; if the log is on another volume, mount it; otherwise ${damageAdvice(options)}`,
@@ -123,10 +187,11 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     nowMs: () => ports.clock.nowMs(),
     onSync: (what, ms) => ports.observer?.onSnapshotSync?.(what, ms),
   });
+  const applied = plan === undefined ? await checkPairing(options, ports) : 0;
   const lastWriteMs = plan === undefined ? lastWriteIn(disk, walDir) : 0;
   let opened =
     plan === undefined
-      ? await reopenLog(options, ports, walDir, snapshotter)
+      ? await reopenLog(options, ports, walDir, snapshotter, applied)
       : await createLog(options, ports, walDir, plan);
   let state: State | undefined;
   let storage: T | undefined;
@@ -139,7 +204,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     state = await openState(options, ports, databasePath, files.events);
     state = await reconcile(files, opened, state);
     let { stateMachine } = state;
-    alignOlderMembers(stateMachine, opened.snapshot, opened.entries, options.learnersMax);
+    alignOlderMembers(stateMachine, opened.snapshot, knownLog(opened).entries, options.learnersMax);
     adoptStoredConfState(opened, stateMachine, logger);
     const members = loggedMembers(opened, stateMachine);
     const recorded = members.find(({ id }) => id === opened.memberId);
@@ -147,7 +212,8 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
     checkClusterVersion(options, possibleMemberships(opened, stateMachine).at(-1)?.clusterVersion ?? "");
     opened = await steps.afterMembers(opened, stateMachine, lastWriteMs);
     await restore(state, ports);
-    openExtensionState(state, opened.clusterId, initialState(opened, stateMachine).initial);
+    openExtensionState(state, opened.clusterId, knownLog(opened));
+    await bindLog(opened, state);
     opened = await steps.afterState(opened, stateMachine);
     const jump = unfinishedJump(opened);
     if (jump !== undefined && stateMachine.appliedState.index <= jump.index) {
@@ -157,7 +223,7 @@ export async function openStorage<T extends { readonly events: StorageEvents }>(
       ({ stateMachine } = state);
       adoptStoredConfState(opened, stateMachine, logger);
       await restore(state, ports);
-      openExtensionState(state, opened.clusterId, initialState(opened, stateMachine).initial);
+      openExtensionState(state, opened.clusterId, knownLog(opened));
     }
     await snapshotter.removeNewer(opened.snapshot?.metadata.index ?? 0);
     const { initial, appliedTerm } = initialState(opened, stateMachine);
@@ -290,11 +356,16 @@ function checkClusterVersion(options: StorageOptions, clusterVersion: string): v
   );
 }
 
+function knownLog({ snapshot, skipped, entries }: OpenedLog): KnownLog {
+  const { index: snapshotIndex = 0, term: snapshotTerm = 0 } = snapshot?.metadata ?? {};
+  return { snapshotIndex, snapshotTerm, entries: [...(skipped?.landmarks ?? []), ...entries] };
+}
+
 function initialState(opened: OpenedLog, stateMachine: StateMachine): { initial: InitialState; appliedTerm: Term } {
-  const { snapshot, entries, hardState } = opened;
-  const snapshotIndex = snapshot?.metadata.index ?? 0;
-  const snapshotTerm = snapshot?.metadata.term ?? 0;
+  const { snapshot, skipped, entries, hardState } = opened;
+  const { index: snapshotIndex = 0, term: snapshotTerm = 0 } = skipped?.last ?? snapshot?.metadata ?? {};
   const { appliedState, membership } = stateMachine;
+  invariant(appliedState.index >= (skipped?.last.index ?? 0), "the start has skipped entries that the database lacks");
   const applied = Math.max(snapshotIndex, appliedState.index);
   const fromDatabase = appliedState.index >= snapshotIndex && appliedState.index > 0;
   const empty: ConfState = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };

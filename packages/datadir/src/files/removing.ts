@@ -7,7 +7,7 @@
  */
 import { encodeMetadata } from "@quorate/api";
 import { type Disk, DiskError, equalBytes, invariant, type MemberId, parentDirectory } from "@quorate/base";
-import { hasWal, listSegments, logStart, readWal, segmentName } from "@quorate/wal";
+import { hasWal, listSegments, logStart, readWal, segmentName, skipAll } from "@quorate/wal";
 import type { StorageOptions } from "../options.ts";
 import type { NewCluster } from "./first-log.ts";
 
@@ -95,7 +95,7 @@ const hasLog = (disk: Disk, walDir: string): boolean => disk.info(walDir) !== un
 /** Tells whether a log belongs to this member, and has nothing but the entries of its bootstrap. */
 function isBootstrapLog(disk: Disk, walDir: string, { cluster, memberId: nodeId }: MemberTarget): boolean {
   if (!hasLog(disk, walDir) || listSegments(disk, walDir)[0]?.name !== segmentName(0, 0).name) return false;
-  const { metadata, lastIndex } = readWal(disk, walDir, logStart);
+  const { metadata, lastIndex } = readWal(disk, walDir, logStart, skipAll);
   const { clusterId, members } = cluster;
   return equalBytes(metadata, encodeMetadata({ nodeId, clusterId })) && lastIndex <= members.length;
 }

@@ -245,7 +245,7 @@ test("an inspection counts the leases of a backup, and neither it nor a restore 
   const { disk, clock, ports, restore } = machineWith(withChecksum(withLease));
   const open = vi.spyOn(disk, "open");
   const content = await clock.finish(inspectBackup("/backup.db", ports));
-  expect(content).toEqual({ revision: 3, leases: 1, alarms: [], usesAuthentication: false });
+  expect(content).toEqual({ revision: 3, leases: 1, alarms: [], usesAuthentication: false, settingRows: [] });
   await restore();
   expect(new Set(open.mock.calls.filter(([path]) => path === "/backup.db").map(([, how]) => how))).toEqual(
     new Set(["read"]),

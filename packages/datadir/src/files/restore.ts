@@ -28,15 +28,19 @@ import {
   AppliedState,
   encodeV2Store,
   ClusterMembership,
+  type ExtensionRow,
   newestVersionText,
   parseVersion,
+  storedExtensionRows,
   type Tables,
   understands,
   usesAuthentication,
 } from "@quorate/state";
 import { Snapshotter, Wal } from "@quorate/wal";
 import type { Sha256 } from "../options.ts";
+import { restoredSettingRows } from "../records/settings.ts";
 import { newestRevision, readOnlyTablesOf, rowsOf, tablesOf } from "./database.ts";
+import { extensionTableOf, markRisen } from "./extension-bucket.ts";
 import { initialLog, type NewCluster } from "./first-log.ts";
 import { makeDurableDirectory } from "./log-opening.ts";
 import { openOffline } from "./offline.ts";
@@ -75,6 +79,8 @@ export interface RestoreOptions {
   readonly bumpRevision: number;
   /** The raised revision itself counts as compacted too, as with etcd's `--mark-compacted`. */
   readonly marksCompacted?: boolean;
+  /** The raised revision follows from the clock, so no earlier restore has reached it. */
+  readonly isByClock?: boolean;
   /** Removes NOSPACE alarms. Members raise them again if their database is still too large. */
   readonly dropsSpaceAlarms: boolean;
   /** Size of the log's first file. Undefined: `segmentBytesDefault`. */
@@ -91,6 +97,8 @@ export interface BackupContent {
    * Whether authentication is enabled in the backup. The restored cluster keeps it, with the same users and passwords.
    */
   readonly usesAuthentication: boolean;
+  /** The rows of `quoratectl cluster set`, which the restored cluster keeps. */
+  readonly settingRows: readonly ExtensionRow[];
 }
 
 /** The backup or the target is unsuitable. Nothing was changed. */
@@ -177,6 +185,7 @@ export async function inspectBackup(backupPath: string, ports: RestorePorts): Pr
       leases: tx.bucket(utf8Encode("lease")) === undefined ? 0 : tx.count(utf8Encode("lease")),
       alarms,
       usesAuthentication: usesAuthentication(tables),
+      settingRows: restoredSettingRows(storedExtensionRows(extensionTableOf(backend))),
     };
   } finally {
     tx.close();
@@ -186,7 +195,7 @@ export async function inspectBackup(backupPath: string, ports: RestorePorts): Pr
 
 type Source = Pick<
   RestoreOptions,
-  "backupPath" | "skipChecksum" | "bumpRevision" | "marksCompacted" | "dropsSpaceAlarms"
+  "backupPath" | "skipChecksum" | "bumpRevision" | "marksCompacted" | "isByClock" | "dropsSpaceAlarms"
 >;
 
 /** Writes the database, and Raft's snapshot at the last of the first entries. */
@@ -323,7 +332,13 @@ function* readDatabase(
 async function rewriteDatabase(
   path: string,
   index: number,
-  { cluster, bumpRevision: bump, marksCompacted, dropsSpaceAlarms }: Source & Pick<RestoreOptions, "cluster">,
+  {
+    cluster,
+    bumpRevision: bump,
+    marksCompacted,
+    isByClock,
+    dropsSpaceAlarms,
+  }: Source & Pick<RestoreOptions, "cluster">,
   ports: RestorePorts,
 ): Promise<void> {
   const backend = await openOffline(path, false, ports);
@@ -339,6 +354,7 @@ async function rewriteDatabase(
     if (bump > 0) {
       const latest = newestRevision(backend);
       const { revision, compactRevision } = bumpRevision(rowsOf(backend), tables.meta, latest, bump, marksCompacted);
+      if (isByClock === true) markRisen(backend, revision);
       ports.logger.log("info", "bumping latest revision", {
         "latest-revision": latest,
         "bump-amount": bump,

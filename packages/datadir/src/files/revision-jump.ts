@@ -94,5 +94,5 @@ export async function finishJump(
   await snapshotter.save(snapshot);
   await opened.wal.saveSnapshot(metadata);
   ports.logger.log("warn", "raised the revision; older ones count as compacted", { revision });
-  return { ...opened, snapshot, entries: opened.entries.filter((entry) => entry.index > index) };
+  return { ...opened, snapshot, skipped: undefined, entries: opened.entries.filter((entry) => entry.index > index) };
 }

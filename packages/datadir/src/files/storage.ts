@@ -12,7 +12,7 @@ import {
 import { ChangeFeed } from "@quorate/mvcc";
 import type { InitialState, Snapshot } from "@quorate/raft";
 import { StateMachine } from "@quorate/state";
-import type { Snapshotter, Wal } from "@quorate/wal";
+import type { SkippedEntries, Snapshotter, Wal } from "@quorate/wal";
 import type { StorageOptions, RemoteMember, StoragePorts } from "../options.ts";
 import { mayCommitLater } from "./commit-delay.ts";
 import { restoreOrClose, type Scan, type State, type StorageEvents } from "./database.ts";
@@ -31,7 +31,10 @@ export class Storage<Options extends StorageOptions = StorageOptions> {
   readonly clusterId: ClusterId;
   readonly wal: Wal;
   readonly identity: IdentityFile;
+  /** Raft begins after `skipped`, as if it had compacted those entries. */
   readonly initial: InitialState;
+  /** The applied entries that the start has left in the WAL. */
+  readonly skipped: SkippedEntries | undefined;
   /** The state at the start, with the entries that the database lacked. */
   readonly logged: LoggedState;
   /** The term of the entry at `initial.applied`. */
@@ -73,6 +76,7 @@ export class Storage<Options extends StorageOptions = StorageOptions> {
     this.wal = parts.wal;
     this.identity = parts.identity;
     this.initial = parts.initial;
+    this.skipped = parts.skipped;
     this.logged = parts.logged;
     this.appliedTerm = parts.appliedTerm;
     this.remotes = parts.remotes;
@@ -97,6 +101,11 @@ export class Storage<Options extends StorageOptions = StorageOptions> {
     steps: OpeningSteps,
   ): Promise<Storage<Options>> {
     return openStorage(options, ports, steps, (parts) => new Storage(options, parts));
+  }
+
+  /** The index of the last Raft snapshot that the log names. */
+  get snapshotIndex(): LogIndex {
+    return this.#namedSnapshot;
   }
 
   get isClosed(): boolean {

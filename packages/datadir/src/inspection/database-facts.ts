@@ -1,17 +1,7 @@
 /** Reads what a database or a backup holds, without its keys. */
 import type { AlarmMember } from "@quorate/api";
 import type { Backend } from "@quorate/backend";
-import {
-  emptyBytes,
-  type LogIndex,
-  type MemberId,
-  parseHexId,
-  runAtOnce,
-  type Term,
-  toClusterId,
-  utf8Decode,
-  utf8Encode,
-} from "@quorate/base";
+import { type LogIndex, type MemberId, runAtOnce, type Term } from "@quorate/base";
 import { IndexBuilder, storedCompactRevision, type ExportMark, exportMarkOf } from "@quorate/mvcc";
 import type { ConfState } from "@quorate/raft";
 import {
@@ -23,11 +13,13 @@ import {
   ExtensionState,
   type ExtensionTable,
   type Span,
+  storedStamp,
 } from "@quorate/state";
 import { newestRevision, readerFor, readOnlyTablesOf } from "../files/database.ts";
 import { type Incarnation, publishedDisk } from "../files/identity-file.ts";
 import { type OfflinePorts, openOffline } from "../files/offline.ts";
 import { originOf, extensionTableOf } from "../files/extension-bucket.ts";
+import { hasWrittenRows } from "../files/pairing.ts";
 import { whyTooNew } from "../files/restore.ts";
 import { forcedKey } from "../records/row-keys.ts";
 import { type Profile, profileOf } from "../records/profiles.ts";
@@ -68,10 +60,11 @@ function extensionFactsOf(
   { index, term }: AppliedState,
   membership: ClusterMembership,
 ): ExtensionFacts | undefined {
-  const [cluster = "", , , revision] = utf8Decode(table.get(utf8Encode("stamp")) ?? emptyBytes).split(" ");
-  const clusterId = toClusterId(parseHexId(cluster) ?? 0n);
+  const stamp = storedStamp(table);
+  if (stamp === undefined) return undefined;
+  const { clusterId, revision } = stamp;
   const extension = new ExtensionState(() => false);
-  if (!extension.open(table, clusterId, { index, term, revision: Number(revision) })) return undefined;
+  if (!extension.open(table, clusterId, { index, term, revision })) return undefined;
   return {
     clusterId,
     spans: extension.lineage.spans,
@@ -99,15 +92,13 @@ export async function readDatabaseFacts(ports: OfflinePorts, path: string): Prom
     const applied = new AppliedState(tables.meta);
     if (applied.confState !== undefined) membership.adoptConfState(applied.confState);
     const revision = newestRevision(backend);
-    const hasRows = (bucket: string): boolean =>
-      backend.batch.bucket(utf8Encode(bucket)) !== undefined && backend.batch.cursor(utf8Encode(bucket)).last();
     // A restore writes one entry for each member.
     const isRestored = applied.term === 1 && applied.index === membership.list().length;
     return {
       index: applied.index,
       term: applied.term,
       revision,
-      hasWrites: ["key", "lease", "authUsers", "authRoles"].some(hasRows),
+      hasWrites: hasWrittenRows(backend),
       members: membership.list(),
       confState: membership.confState(),
       removed: membership.removed(),

@@ -1,7 +1,7 @@
 /** Reads what the directory of a stopped member holds, without changing it. */
 import { BackendLockedError } from "@quorate/backend";
-import { CorruptError, DiskError, errorText, type LogIndex, type MemberId } from "@quorate/base";
-import type { Entry } from "@quorate/raft";
+import { copyBytes, CorruptError, type Disk, DiskError, errorText, type LogIndex, type MemberId } from "@quorate/base";
+import { type Entry, newEntry } from "@quorate/raft";
 import type { MemberRecord, ClusterMembership } from "@quorate/state";
 import {
   hasWal,
@@ -10,6 +10,7 @@ import {
   readRecords,
   salvageWal,
   readWal,
+  skipAll,
   Snapshotter,
   validSnapshots,
   WalError,
@@ -18,7 +19,9 @@ import { isClientEntry } from "../files/client-entries.ts";
 import { type DiskRecord, inspectIdentity } from "../files/identity-file.ts";
 import { loggedSnapshot } from "../files/logged-snapshot.ts";
 import type { OfflinePorts } from "../files/offline.ts";
-import { replayMembership } from "../files/older-members.ts";
+import { isAboutMembers, replayMembership } from "../files/older-members.ts";
+import { misplacedWalDir } from "../files/opening.ts";
+import { judgeLogFor, readDatabasePast } from "../files/pairing.ts";
 import { readRemovalMarker } from "../files/removal-marker.ts";
 import { type DatabaseFacts, readDatabaseFacts } from "./database-facts.ts";
 import { logContentOf, type LogContent } from "./log-facts.ts";
@@ -31,9 +34,9 @@ export interface LogFacts extends LogContent {
   readonly needsNoDatabase?: boolean;
 }
 
-/** Why a part cannot be read. */
+/** Why a part cannot be read. `foreign`: the log was not written with this database. */
 export interface Unreadable {
-  readonly problem: "missing" | "damaged" | "in-use" | "no-access";
+  readonly problem: "missing" | "damaged" | "foreign" | "in-use" | "no-access";
   readonly text: string;
 }
 
@@ -44,6 +47,8 @@ export interface DirectoryInspection {
   readonly remains?: { readonly log: LogContent | undefined; readonly database: DatabaseFacts | undefined };
   readonly databasePath: string;
   readonly walDir: string;
+  /** The given directory of the WAL, if that has none and the data directory has one. `walDir` names the latter. */
+  readonly emptyWalDir?: string;
   /** Undefined unless Quorate has run in this directory. */
   readonly identity: DiskRecord | undefined;
   /** The members after all entries. */
@@ -88,8 +93,8 @@ interface WholeLog {
 function readLog({ disk }: OfflinePorts, walDir: string, snapshotter: Snapshotter): WholeLog | Unreadable {
   if (disk.info(walDir) === undefined || !hasWal(disk, walDir))
     return { problem: "missing", text: `${walDir} has no log` };
-  const records = new WalSalvage();
-  readRecords(disk, walDir, ({ type, data }) => records.add(type, data));
+  const records = new WalSalvage(true);
+  readRecords(disk, walDir, ({ type, data, file }) => records.add(type, data, file));
   const { memberId, clusterId, ...content } = logContentOf(records);
   if (memberId === undefined || clusterId === undefined)
     return { problem: "damaged", text: `the log in ${walDir} names no member` };
@@ -97,7 +102,7 @@ function readLog({ disk }: OfflinePorts, walDir: string, snapshotter: Snapshotte
   const hasNewer = records.snapshots.some(({ index }) => index > withFile.index);
   const logged = hasNewer ? loggedSnapshot(disk, walDir, validSnapshots(disk, walDir), withFile) : undefined;
   const from = logged?.metadata ?? withFile;
-  if (!readWal(disk, walDir, from).foundStart)
+  if (!readWal(disk, walDir, from, skipAll).foundStart)
     return { problem: "damaged", text: `the log in ${walDir} has no record of a snapshot at index ${from.index}` };
   const needsNoDatabase = records.snapshots.every(({ index }) => index === 0);
   return { facts: { memberId, clusterId, needsNoDatabase, ...content }, records, snapshotIndex: from.index };
@@ -119,16 +124,33 @@ function membersOf(
   return { members: final.list(), voters: [...new Map(lists.map((ids) => [ids.join(), ids])).values()] };
 }
 
+/** Reads the entries after `applied`, and keeps only those about members. */
+function unappliedIn(disk: Disk, records: WalSalvage, applied: LogIndex): { changes: Entry[]; hasWrites: boolean } {
+  const found = { changes: [] as Entry[], hasWrites: false };
+  for (const entry of records.entriesIn(disk, applied)) {
+    if (isAboutMembers(entry)) found.changes.push(newEntry(entry.type, entry.term, entry.index, copyBytes(entry.data)));
+    found.hasWrites ||= isClientEntry(entry);
+  }
+  return found;
+}
+
 /** Reads the whole log, and checks every page of the database. */
 export async function inspectDirectory(
   dataDir: string,
-  walDir: string,
+  givenWalDir: string,
   ports: OfflinePorts,
 ): Promise<DirectoryInspection> {
   const { disk, logger } = ports;
+  const inner = await attempt(() => ({ path: misplacedWalDir({ dataDir, walDir: givenWalDir }, disk) }));
+  const walDir = readable(inner)?.path ?? givenWalDir;
   const snapshotter = new Snapshotter(disk, `${dataDir}/member/snap`, logger);
   let databasePath = `${snapshotter.directory}/db`;
   let found = await attempt(() => readDatabaseFacts(ports, databasePath));
+  const past = isUnreadable(found) ? undefined : await readDatabasePast(databasePath, ports);
+  if (judgeLogFor(past, disk, { walDir, snapDir: snapshotter.directory }) !== undefined) {
+    const text = `${databasePath} comes from a restore or from another cluster, and the WAL in ${walDir} was not written with it`;
+    found = { problem: "foreign", text };
+  }
   const read = await attempt(() => readLog(ports, walDir, snapshotter));
   const log = readable(read);
   const snapshotIndex = log?.snapshotIndex ?? 0;
@@ -145,17 +167,18 @@ export async function inspectDirectory(
     found = { problem: database?.index === 0 ? "missing" : "damaged", text };
   }
   const isWhole = log !== undefined && !isUnreadable(found) && found.index <= log.facts.last.index;
-  const records = isWhole ? log.records : readable(await attempt(() => salvageWal(disk, walDir)));
-  const unapplied = records?.entries.filter(({ index }) => index > (database?.index ?? 0)) ?? [];
+  const records = isWhole ? log.records : readable(await attempt(() => salvageWal(disk, walDir, true)));
+  const unapplied = records && readable(await attempt(() => unappliedIn(disk, records, database?.index ?? 0)));
   return {
     log: isUnreadable(read) ? read : read.facts,
     database: found,
     ...(!isWhole && { remains: { log: records && logContentOf(records), database } }),
     databasePath,
     walDir,
+    ...(walDir !== givenWalDir && { emptyWalDir: givenWalDir }),
     identity: readable(await attempt(() => inspectIdentity(disk, dataDir, walDir))),
-    ...membersOf(database, unapplied, records?.commit ?? 0),
-    hasWrites: database?.hasWrites === true || unapplied.some(isClientEntry),
+    ...membersOf(database, unapplied?.changes ?? [], records?.commit ?? 0),
+    hasWrites: database?.hasWrites === true || unapplied?.hasWrites === true,
     isEnded: readable(await attempt(() => readRemovalMarker(disk, dataDir))) !== undefined,
   };
 }

@@ -1,7 +1,7 @@
 /** What a log tells, and how far it continues a database. */
 import { decodeMetadata, type LogEnd } from "@quorate/api";
-import { crc32cUpdate, type LogIndex, type MemberId, type Term } from "@quorate/base";
-import type { WalSalvage } from "@quorate/wal";
+import type { LogIndex, MemberId } from "@quorate/base";
+import type { EntryDigest, WalSalvage } from "@quorate/wal";
 
 export interface LogContent {
   /** Undefined if the record with the IDs is damaged. */
@@ -11,19 +11,19 @@ export interface LogContent {
   readonly last: LogEnd;
   readonly commit: LogIndex;
   /** The term and a checksum of each entry that the files still have. */
-  readonly entries: ReadonlyMap<LogIndex, readonly [term: Term, checksum: number]>;
+  readonly entries: Iterable<readonly [LogIndex, EntryDigest]> & { get(index: LogIndex): EntryDigest | undefined };
   /** A restore began this log, so its first entries do not lead to the keys of the backup. */
   readonly isRestored: boolean;
 }
 
-export function logContentOf({ metadata, last, commit, entries, snapshots }: WalSalvage): LogContent {
+export function logContentOf({ metadata, last, commit, terms, snapshots }: WalSalvage): LogContent {
   const ids = metadata && decodeMetadata(metadata);
   return {
     memberId: ids?.nodeId,
     clusterId: ids?.clusterId,
     last,
     commit,
-    entries: new Map(entries.map(({ index, term, data }) => [index, [term, crc32cUpdate(0, data)]])),
+    entries: terms,
     isRestored: snapshots.some(({ term }) => term === 1),
   };
 }

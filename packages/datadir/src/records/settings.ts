@@ -43,6 +43,23 @@ export const bootstrapRow: ExtensionRow = { key: keyOf("compact-near-quota"), va
 export const listSettings = (extension: Pick<ExtensionState, "get">): Setting[] =>
   names.map((name) => ({ name, value: textOf(extension, name) }));
 
+/**
+ * Returns the settings among the rows of a backup, as the restored cluster begins with them. Its entries have low indexes
+ * again, and must outrank them. The choice of an operator still outranks `bootstrapRow`.
+ */
+export const restoredSettingRows = (rows: readonly ExtensionRow[]): Required<ExtensionRow>[] =>
+  rows.flatMap(({ key, value, rank = 0 }) =>
+    key.startsWith(keyOf("")) ? { key, value, rank: Math.min(rank, 1) } : [],
+  );
+
+/** Returns the settings among these rows that differ from the defaults. @param base rows that change the defaults. */
+export function changedSettings(rows: readonly ExtensionRow[], base: readonly ExtensionRow[] = []): Setting[] {
+  const of = (all: readonly ExtensionRow[]): Pick<ExtensionState, "get"> => ({
+    get: (key) => all.findLast((row) => row.key === key)?.value || undefined,
+  });
+  return listSettings(of([...base, ...rows])).filter(({ name, value }) => value !== textOf(of(base), name as Name));
+}
+
 function toMs(text: string): number | undefined {
   try {
     return durationMs(text);

@@ -117,7 +117,8 @@ export class Snapshots {
     this.jointGuard = new JointGuard(context);
     this.catchUps = new CatchUpTracker(context, this.jointGuard);
     this.#sendLog = new LogLimit(context.logger, context.clock);
-    this.#lastIndex = context.storage.initial.snapshotIndex;
+    this.#lastIndex = context.storage.snapshotIndex;
+    this.#lastLogBytes = -(context.storage.skipped?.bytes ?? 0);
     const { downgrade, membership } = context.storage.stateMachine;
     // The process may have ended between a downgrade and the snapshot after it.
     this.#loggedVersion = downgrade.isEnabled ? clusterVersionText(newestClusterVersion) : membership.clusterVersion;

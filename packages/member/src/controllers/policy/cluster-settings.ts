@@ -44,7 +44,9 @@ export class ClusterSettings {
     const ids = stateMachine.membership.list().map(({ id }) => id);
     const zones = new Set(ids.flatMap((id) => zoneOf(stateMachine, id) || []));
     const settings = checkSettings(given, [...zones].sort());
-    if (ids.every((id) => profileOf(stateMachine, id)?.reserve === undefined)) {
+    // A restore also brings settings into a cluster that runs with etcd's flags.
+    const areStored = settings.every((setting) => stateMachine.extension.get(settingRow(setting).key) !== undefined);
+    if (!areStored && ids.every((id) => profileOf(stateMachine, id)?.reserve === undefined)) {
       const explanation =
         "These settings apply to members that run `quorate start`, and this cluster has none. Move the members to that line first.";
       throw new KvError("badSetting", { explanation });

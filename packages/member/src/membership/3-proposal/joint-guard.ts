@@ -23,7 +23,9 @@ export class JointGuard {
   constructor(context: MemberContext) {
     this.#context = context;
     const { entries, applied } = context.storage.initial;
-    const joint = entries.filter(isJointEntry).map(({ index }) => index);
+    const joint = [...(context.storage.skipped?.landmarks ?? []), ...entries]
+      .filter(isJointEntry)
+      .map(({ index }) => index);
     this.#appended = joint.at(-1) ?? 0;
     this.#applied = joint.filter((index) => index <= applied).at(-1) ?? 0;
   }
