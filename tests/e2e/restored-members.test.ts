@@ -1,10 +1,12 @@
 /** Members that separate commands have restored. */
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
 import {
   ctl,
   ctlOk,
+  initialCluster,
   ownBinary,
   realBinary,
   runProgram,
@@ -137,3 +139,36 @@ for (const [program, ...flags] of [["quorate"], ["quorate", "--force-new-cluster
       expect(await ctlOk(["get", "k"], { endpoints: [second.clientUrl] })).toBe("k\nv\n");
     },
   );
+
+test("a watch that resumes after a second restore of one snapshot ends as compacted", slow, async () => {
+  const [file] = await snapshots();
+  const tool = ownBinary("quorateutl");
+  const cluster = await restoredCluster([tool, file], [tool, file]);
+  const { endpoints } = cluster;
+  cluster.startAll();
+  await cluster.ready();
+  const command = realBinary("etcdctl-3.7") ?? "";
+  const revision = JSON.parse(await ctlOk(["put", "k", "first", "-w", "json"], { endpoints })).header.revision;
+  const watch = scope.spawn({
+    name: "watch",
+    command,
+    args: [`--endpoints=${endpoints.join()}`, "watch", "k", `--rev=${revision}`],
+  });
+  await ctlOk(["put", "k", "second"], { endpoints });
+  await watch.waitForOutput(/second/);
+  await cluster.stop();
+  const all = `--initial-cluster=${initialCluster(cluster.members)}`;
+  for (const { name, dataDir, peerUrl } of cluster.members) {
+    rmSync(dataDir, { recursive: true });
+    await restore(
+      tool,
+      file,
+      all,
+      `--name=${name}`,
+      `--data-dir=${dataDir}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+    );
+  }
+  cluster.startAll();
+  await watch.waitForOutput(/required revision has been compacted/, 60_000);
+});

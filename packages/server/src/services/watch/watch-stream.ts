@@ -33,6 +33,7 @@ import { refuse } from "../../auth/users.ts";
 import type { CallContext } from "../../calls/context.ts";
 import type { EncodedHeaders, Headers } from "../../calls/header.ts";
 import { EventBudget } from "./event-budget.ts";
+import { FutureStarts } from "./future-starts.ts";
 import type { WatchServiceOptions } from "./watch-options.ts";
 
 /** `watch_id` of responses that belong to no watcher: a refusal, or progress of the whole stream. */
@@ -87,6 +88,8 @@ export class ServerWatchStream implements WatchSink {
   readonly #parts: SharedParts;
   readonly #channel: WatchChannel;
   readonly #budget: EventBudget;
+  /** Undefined until a watcher starts in the future. */
+  #futureStarts: FutureStarts | undefined;
   /** Watchers that want progress notifications, by ID. */
   readonly #notified: IdMap<number, Notified> = new IdMap();
   /** Watchers whose large responses may be split, by ID. */
@@ -182,6 +185,15 @@ export class ServerWatchStream implements WatchSink {
     if (request.fragment) this.#fragmented.set(watcher.id, watcher);
     if (request.progressNotify) this.#notifyProgress(watcher);
     this.#answer({ watchId: watcher.id, created: true });
+    if (request.startRevision <= revision + 1) return;
+    this.#futureStarts ??= new FutureStarts(this.#parts.context, (ahead) => this.#endAsCompacted(ahead));
+    this.#futureStarts.check(watcher);
+  }
+
+  /** The client then reads its keys again. One that resumes at the told revision gets all events since the restore. */
+  #endAsCompacted(watcher: HubWatcher): void {
+    this.#remove(watcher.id);
+    this.compacted(watcher, Math.max(1, this.#parts.context.member.stateMachine.store.compactRevision));
   }
 
   #denial(key: Uint8Array, rangeEnd: Uint8Array): KvError | undefined {
@@ -210,6 +222,7 @@ export class ServerWatchStream implements WatchSink {
   #remove(watchId: number): boolean {
     this.#notified.delete(watchId);
     this.#fragmented.delete(watchId);
+    this.#futureStarts?.forget(watchId);
     return this.#channel.cancel(watchId) !== undefined;
   }
 
@@ -453,6 +466,7 @@ export class ServerWatchStream implements WatchSink {
     this.#parts.context.streams.remove(this.#stream);
     this.#parts.context.traffic.watchStreams.delete(this.#stream);
     this.#progressTimer?.cancel();
+    this.#futureStarts?.close();
     this.#budget.release();
     this.#channel.close();
   }
