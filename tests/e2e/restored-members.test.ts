@@ -10,6 +10,7 @@ import {
   ownBinary,
   realBinary,
   runProgram,
+  startFront,
   Scope,
   ServerCluster,
   serverCommand,
@@ -171,4 +172,7 @@ test("a watch that resumes after a second restore of one snapshot ends as compac
   }
   cluster.startAll();
   await watch.waitForOutput(/required revision has been compacted/, 60_000);
+  const { address } = await startFront(scope, { program: "grpc-proxy", endpoints });
+  const args = [`--endpoints=${address}`, "watch", "k", `--rev=${revision + 2}`];
+  await scope.spawn({ name: "proxied", command, args }).waitForOutput(/required revision has been compacted/, 60_000);
 });

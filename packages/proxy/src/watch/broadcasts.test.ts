@@ -25,13 +25,28 @@ class Cluster {
   readonly requests: WatchRequest[] = [];
   readonly clock: VirtualClock = new VirtualClock();
   readonly broadcasts: Broadcasts;
+  /** The watches that start after the next revision. They have a stream of their own. */
+  readonly checks: { startRevision: number; refuse(): void }[] = [];
   #stream: FakeServerStream | undefined;
 
   constructor() {
     const unary = (): Outcome => ({ ok: true, message: encodeStatusResponse({ version: "3.6.0" }) });
     const stream = (opened: FakeServerStream): void => {
-      this.#stream = opened;
-      opened.onMessage((message) => this.#take(decodeWatchRequest(message)));
+      let isForChecks = false;
+      const answer = (response: Partial<WatchResponse>) =>
+        opened.write(encodeWatchResponse({ header: { ...newResponseHeader(), revision: 100 }, ...response }));
+      opened.onMessage((message) => {
+        const request = decodeWatchRequest(message);
+        const startRevision = request.createRequest?.startRevision ?? 0;
+        isForChecks ||= startRevision > 101;
+        if (!isForChecks) {
+          this.#stream = opened;
+          this.#take(request);
+        } else if (startRevision > 0) {
+          answer({ created: true });
+          this.checks.push({ startRevision, refuse: () => answer({ canceled: true, compactRevision: 1 }) });
+        }
+      });
     };
     this.broadcasts = new Broadcasts(contextFor({ stream, unary }, { clock: this.clock }), []);
   }
@@ -141,6 +156,22 @@ test("a future watch starts at once at the cluster, and progress is requested as
   await cluster.clock.advance(1000);
   await settled();
   expect(cluster.requests.filter(({ progressRequest }) => progressRequest !== undefined)).toHaveLength(4);
+});
+
+test.each([
+  ["ends as compacted if the cluster refuses it", 0, [-1]],
+  ["is checked only for a few seconds, and then gets its events", 10_000, [1000]],
+])("a future watch %s", async (_, waitMs, seen) => {
+  const cluster = new Cluster();
+  const [future, current] = [new TestReceiver(1000), new TestReceiver(101)];
+  for (const one of [future, current]) cluster.broadcasts.add(range, one, 100);
+  await settled();
+  expect(cluster.checks.map(({ startRevision }) => startRevision)).toEqual([1000]);
+  await cluster.clock.advance(waitMs);
+  cluster.checks[0].refuse();
+  await settled();
+  await cluster.put(0, 1000);
+  expect([future.seen, current.seen]).toEqual([seen, [1000]]);
 });
 
 test("a watcher that shares a watch keeps its events when the history that only another one needs was compacted", async () => {

@@ -4,10 +4,13 @@ import { mapKeyOf } from "@quorate/platform";
 import type { ProxyContext } from "../context.ts";
 import type { EncodedRange } from "../key-range.ts";
 import { Broadcast, type BroadcastReceiver } from "./broadcast.ts";
+import { FutureChecks } from "./future-checks.ts";
 import { ProgressRequests } from "./progress-requests.ts";
 
 /** Estimated memory of a watch at the cluster, without its keys. It counts for the client that has started it. */
 const broadcastBytes = 3400;
+
+const bytesOf = ({ key, rangeEnd }: EncodedRange): number => broadcastBytes + key.length + rangeEnd.length;
 
 /** The watches of one range. */
 interface Shared {
@@ -23,12 +26,14 @@ export class Broadcasts {
   readonly progress: ProgressRequests;
   readonly #context: ProxyContext;
   readonly #upstream: WatchStream;
+  readonly #futureChecks: FutureChecks;
   readonly #ranges: Map<string, Shared> = new Map();
   readonly #broadcastOf: Map<BroadcastReceiver, Broadcast> = new Map();
 
   constructor(context: ProxyContext, credentials: Fields) {
     this.#context = context;
     this.#upstream = new WatchStream(context.caller, credentials);
+    this.#futureChecks = new FutureChecks(context, credentials);
     this.progress = new ProgressRequests(context.clock, () => this.#upstream.requestProgress());
   }
 
@@ -52,6 +57,11 @@ export class Broadcasts {
     const { withPrevious } = receiver;
     // A watch in the future would keep the member from answering progress requests. So it starts now.
     const nextRevision = Math.min(receiver.nextRevision, newestRevision + 1);
+    if (receiver.nextRevision > nextRevision)
+      this.#futureChecks.start(range, receiver, bytesOf(range), (error) => {
+        this.remove(receiver);
+        receiver.fail(error);
+      });
     const position = { nextRevision, isCurrent: nextRevision > newestRevision, withPrevious };
     for (const known of shared.all) {
       if (!known.continues(position)) continue;
@@ -75,6 +85,11 @@ export class Broadcasts {
 
   /** Stops the delivery. */
   remove(receiver: BroadcastReceiver): void {
+    this.#futureChecks.stop(receiver);
+    this.#leave(receiver);
+  }
+
+  #leave(receiver: BroadcastReceiver): void {
     const broadcast = this.#broadcastOf.get(receiver);
     if (broadcast === undefined) return;
     this.#broadcastOf.delete(receiver);
@@ -86,7 +101,7 @@ export class Broadcasts {
   #run(id: string, shared: Shared, broadcast: Broadcast, peer: CallPeer | undefined): void {
     const { range, all } = shared;
     const { watches } = this.#context.pool;
-    const bytes = broadcastBytes + range.key.length + range.rangeEnd.length;
+    const bytes = bytesOf(range);
     watches.add(bytes, peer);
     const end = (error?: unknown): void => {
       watches.add(-bytes, peer);
@@ -117,7 +132,7 @@ export class Broadcasts {
 
   #move(from: Broadcast, to: Broadcast): void {
     for (const receiver of [...from.receivers]) {
-      this.remove(receiver);
+      this.#leave(receiver);
       this.#join(receiver, to);
     }
   }

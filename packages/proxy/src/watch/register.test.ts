@@ -70,11 +70,16 @@ class Watching extends ProxyWorld {
     this.members.handlers[KVMethods.range] = (call) => call.answer({ header: headerAt(this.revision) });
     this.members.handlers[MaintenanceMethods.status] = (call) => call.answer({ version: "3.6.0" });
     this.members.onStream = (stream) => {
+      let checks = 0;
       stream.onRequest = (message) => {
         const { createRequest, cancelRequest } = message as {
           createRequest?: MemberWatch["request"];
           cancelRequest?: MemberWatch;
         };
+        // The checks of future starts have a stream of their own, and this cluster accepts them.
+        if (createRequest?.progressNotify === false)
+          return stream.send({ header: headerAt(this.revision), watchId: checks++, created: true });
+        if (checks > 0) return;
         if (createRequest !== undefined) {
           const watchId = this.watches.length;
           this.watches.push({ stream, watchId, request: createRequest, isCancelled: false });
