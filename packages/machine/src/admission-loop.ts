@@ -43,7 +43,7 @@ import {
 } from "./start-decision.ts";
 import { emptyDirectory } from "./vacant-directory.ts";
 import { WaitingMachine } from "./waiting-machine.ts";
-import { damageText, waitingText } from "./waiting-text.ts";
+import { damageText, mayLeadToRecovery, waitingText } from "./waiting-text.ts";
 
 /** The time that the leader gets for a replacement, which takes several membership changes. */
 const decideMs = 30_000;
@@ -218,7 +218,7 @@ async function act(
     case "wait-for-peers":
       // Check the version first. Otherwise the advice could make the operator add a member that can never start.
       if (action.need.kind === "own-member") await machine.checkVersion(action.need.members);
-      if (action.need.kind === "quorum" && facts.startKind === "start" && facts.condition === "damaged")
+      if (mayLeadToRecovery(action.need) && facts.startKind === "start" && facts.condition === "damaged")
         return { kind: "wait", reason: `${damageText(options)} ${waitingText(options, action.need, facts.reports)}` };
       return {
         kind: "wait",

@@ -68,6 +68,10 @@ export function waitingText(options: MemberOptions, need: WaitReason, reports: r
   return `${needText(options, need, reports)}${silence === "" ? "" : ` No answer from ${silence}.`}`;
 }
 
+/** Tells whether an operator may end this wait with a recovery or a restore. */
+export const mayLeadToRecovery = ({ kind }: WaitReason): boolean =>
+  kind === "election" || kind === "quorum" || kind === "one-cluster";
+
 /** Warns that damaged files may hold writes which both `quorate recover` and a restore would leave out. */
 export const damageText = (options: MemberOptions): string =>
   `Its files are damaged, but may hold the newest writes. Before you recover or restore, run \`${doctorCommand(options)}\` on this machine, and take its steps.`;

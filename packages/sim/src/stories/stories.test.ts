@@ -87,6 +87,7 @@ test.each([
   "one start; grow; move m1 without m2; boot m1",
   "standby start; move m4; drill m2; keep m4",
   "one start; move m1; boot m1 without m2; readdress m2; neighbour m2",
+  "three start; init-from m1 m2; split-removed m3; cut-log m1 without m2",
 ])("the story '%s' loses no write", async (text) => {
   expect(await runStory(parseStory(text))).toEqual({ kind: expect.stringMatching(/served|advised/) });
 });
