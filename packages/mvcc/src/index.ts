@@ -33,7 +33,7 @@ export {
 export { IndexBuilder, type RestoreJob } from "./restore.ts";
 export type { WantedChanges } from "./row-list.ts";
 export type { LeasedSlot } from "./slot-leases.ts";
-export { isTombstoneKey, mainOf, revisionBound, revisionKey, subOf } from "./revision.ts";
+export { checkRevisionKey, isTombstoneKey, mainOf, revisionBound, revisionKey, subOf } from "./revision.ts";
 export { RowCopies } from "./row-slab.ts";
 export { SortedRuns } from "./sorted-runs.ts";
 export type { KeyChange, KeyRevisions, WriteTxn } from "./write-txn.ts";

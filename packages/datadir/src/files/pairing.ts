@@ -2,7 +2,7 @@
 import { decodeMetadata } from "@quorate/api";
 import type { Backend } from "@quorate/backend";
 import { type Disk, InvariantError, type LogIndex, runAtOnce, silentLogger, utf8Encode } from "@quorate/base";
-import { storedCompactRevision } from "@quorate/mvcc";
+import { checkRevisionKey, storedCompactRevision } from "@quorate/mvcc";
 import { decodeEntry, decodeHardState, type Entry, EntryType } from "@quorate/raft";
 import {
   AppliedState,
@@ -36,12 +36,20 @@ export const hasWrittenRows = ({ batch }: Backend): boolean =>
     .map((name) => utf8Encode(name))
     .some((name) => batch.bucket(name) !== undefined && batch.cursor(name).last());
 
+/** A damaged row would look like the revision of another cluster. @throws CorruptError */
+function checkNewestRow({ batch }: Backend): void {
+  const name = utf8Encode("key");
+  const cursor = batch.bucket(name) === undefined ? undefined : batch.cursor(name);
+  if (cursor?.last() === true) checkRevisionKey(cursor.key);
+}
+
 function pastOf(backend: Backend, modifiedMs: number): DatabasePast {
   const tables = readOnlyTablesOf(backend);
   const membership = new ClusterMembership(tables, Number.POSITIVE_INFINITY);
   runAtOnce(membership.load());
   const members = membership.list();
   const { index, term } = new AppliedState(tables.meta);
+  checkNewestRow(backend);
   const revision = Math.max(1, newestRevision(backend), storedCompactRevision(tables.meta));
   const table = extensionTableOf(backend);
   const stamp = storedStamp(table);
