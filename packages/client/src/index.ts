@@ -43,6 +43,7 @@ export {
   type RefusalDetails,
   type RefusalReason,
   type RefusedClient,
+  type Successor,
   type UpperSnake,
   type LeaseGrantResponse,
   type LeaseKeepAliveResponse,
