@@ -3,6 +3,7 @@ import { copyFileSync, readdirSync, readFileSync, renameSync, rmSync } from "nod
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
+import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
 import {
   ctlOk,
   etcdVersions,
@@ -134,6 +135,24 @@ describe.each(pairs)("a WAL of %s, and the restore of %s", (program, tool) => {
     expect(await ctl("lease list")).toContain("found 1 leases");
   });
 });
+
+test.for(["etcd-3.6", "the previous release"])(
+  "%s opens a restored WAL that this release has bound",
+  slow,
+  async (other, { skip }) => {
+    const isEtcd = other.startsWith("etcd");
+    if (isEtcd ? serverCommand(other) === undefined : !hasRelease(previousRelease)) skip();
+    const program = isEtcd ? other : await buildRelease(scopeOfTest(), previousRelease);
+    const { member, restoreWhole, run, ctl, keys } = await memberOf("quorate", "quorate");
+    await restoreWhole();
+    for (const [at, next] of ["quorate", program, "quorate"].entries()) {
+      await run(next);
+      await ctl(`put k${at} 1`);
+      if (at < 2) await member.stop();
+    }
+    expect(await keys()).toEqual(["k0", "k1", "k2", "saved"]);
+  },
+);
 
 test("a restore without --wal-dir is refused until its WAL has replaced the old one", slow, async () => {
   const { member, walDir, restoreWhole, refused, run, keys } = await memberOf("quorate", "quorate", {

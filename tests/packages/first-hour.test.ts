@@ -53,7 +53,7 @@ describe.runIf(canHaveOwnNetwork)("the first hour", { timeout: 300_000 }, () => 
     const install = /^sha256sum.*?^ln [^\n]*/ms
       .exec(firstBlock("docs/install.md", "On servers without Node"))[0]
       .replaceAll(/quorate-\S+\.tar\.gz/g, basename(archive));
-    await run(root, "sh", "-ec", install.replaceAll(" /", " ./").replace("ln -sf", "ln -sfr"));
+    await run(root, "sh", "-ec", install.replaceAll(/(?<=^| )\//gm, "./").replace("ln -sf", "ln -sfr"));
     const tools = ["/bin/sh", "/bin/readlink"];
     const libraries = execFileSync("ldd", [join(node, "bin/node"), ...tools], { encoding: "utf8" }).match(
       /\/\S+(?= \()/g,
