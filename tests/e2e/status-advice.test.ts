@@ -38,6 +38,7 @@ describe("the advice of the status", { timeout: 180_000 }, () => {
     for (const text of [status, doctor]) expect(text).not.toContain("quorate start");
     expect(commandIn(doctor, "printf").split(/\s+\\?\s*/)).toEqual(commandIn(status, "printf").split(/\s+\\?\s*/));
     expect(status).toContain("systemctl enable --now quorate");
+    expect(status).toMatch(/keeps\s+trying\s+if\s+this\s+command\s+times\s+out/);
 
     // The test's machines share an address range and a key file, and have no user quorate.
     mkdirSync(rpc.translate("/etc/quorate", "m4"), { recursive: true });
@@ -48,13 +49,14 @@ describe("the advice of the status", { timeout: 180_000 }, () => {
       rpc.translate("/etc/quorate/paste", "m4"),
       commandIn(status, "printf").replace("/etc/quorate", rpc.translate("/etc/quorate", "m4")),
     );
-    await rpc.run("sh /etc/quorate/paste\nsystemctl start quorate", "m4");
+    await rpc.run("sh /etc/quorate/paste\nsystemctl start --no-block quorate", "m4");
 
     const waiting = /A new machine at https:..127.0.0.4:\d+ waits to replace it, until m3 .* 5m0s \(replace-after\)/;
     await expect.poll(() => rpc.run("quoratectl member status"), polling).toMatch(waiting);
     expect((await rpc.attempt("quoratectl doctor")).stdout).toMatch(waiting);
     const [, ending = ""] = (await inTerminal("member status")).split(/ends\s+that\s+wait/);
     await rpc.run(commandIn(ending, "quoratectl"));
+    await rpc.run("systemctl start quorate", "m4");
     await rpc.healthy();
     await rpc.expectValue("a", "kept", ["m4"]);
 

@@ -57,7 +57,7 @@ export function unitSteps(words: readonly string[]): { clause: string; note?: st
     },
     ...(key === "" ? [] : [ofKey]),
     ...(files.length === 0 ? [] : [ofFiles]),
-    { clause: "start its unit", run: enableUnit },
+    { clause: "start its unit, which keeps trying if this command times out", run: enableUnit },
   ];
 }
 
