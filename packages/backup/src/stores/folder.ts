@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { createReadStream } from "node:fs";
+import { createReadStream, existsSync, statSync } from "node:fs";
 import { mkdir, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { DiskError } from "@quorate/base";
@@ -45,6 +45,12 @@ export class FolderStore implements ObjectStore {
     const { code = "", syscall, message } = error as NodeJS.ErrnoException;
     if (syscall === undefined && !(error instanceof DiskError)) throw error;
     const failure = code === "ENOENT" ? "missing" : refusals.includes(code) ? "refused" : "away";
+    if (code === "ENOTDIR" && existsSync(this.name) && statSync(this.name).isFile())
+      throw new StoreError(
+        failure,
+        `${this.name} is a file, and not the folder of a continuous backup`,
+        "Name the target of `quoratectl backup run`. A snapshot file has no history, and serves only for a restore.",
+      );
     throw new StoreError(failure, `cannot use the folder ${this.name}: ${message}`);
   };
 
