@@ -139,6 +139,7 @@ const runAlone = [
   // They start Kubernetes or systemd, or allow no call to time out.
   "tests/containers/",
   "tests/e2e/namespace-in-etcd.test.ts",
+  "tests/e2e/undo-incidents.test.ts",
   "tests/e2e/runbook-kubeadm.test.ts",
   enduranceFile,
   // They expect no finding of doctor. Next to another file, it would rightly report that the members lack CPU.

@@ -14,7 +14,7 @@ import { goQuoteBytes, hexId, leaseHex, toLeaseId } from "@quorate/base";
 import { isOutcomeUnknown } from "@quorate/client";
 import { counted } from "@quorate/doctor";
 import {
-  applyPlan,
+  applyUndo,
   isCompactedError,
   keyWord,
   planLines,
@@ -180,6 +180,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
             planSummary(plan),
             "A key that changes after this preview is not overwritten.",
             plan.doubt ?? [],
+            plan.warnings,
           ].flat(),
           difference: [...lines.slice(0, rowsPerPage), ...more],
           command: command(`--revisions=${deletion}`),
@@ -189,7 +190,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
       run: async (basis) => {
         const [revision, announced = 0] = basis.split(" ").map(Number);
         const plan = await planAt(counterOf(revision));
-        const applied = await applyPlan(client, plan, "undo");
+        const applied = await applyUndo(client, plan);
         if (applied.revisions.length === 0)
           throw skipsRefusal("The undo has restored nothing.", [...plan.skipped, ...applied.skipped]);
         // The plan is that of the preview, unless a lease has ended since.

@@ -13,7 +13,7 @@ import {
 import { errorText, invariant, mapAhead, toLeaseId } from "@quorate/base";
 import { type Client, ClientError, isOutcomeUnknown, Status } from "@quorate/client";
 import { KeysError } from "./errors.ts";
-import { type KeyDifference, isSame, type KeyPlan, type Skipped } from "./plan.ts";
+import { type KeyDifference, isSame, type KeyPlan, type Skipped, type TransactionRule } from "./plan.ts";
 import { shortKeyText } from "./quoting.ts";
 import type { ReadOptions } from "./ranges.ts";
 
@@ -37,6 +37,9 @@ export class StoppedError extends KeysError {
     this.mayHaveWrittenMore = mayHaveWrittenMore;
   }
 }
+
+export const waitOnClock = ({ time }: Client, ms: number): Promise<void> =>
+  new Promise((resolve) => time.after(ms, resolve));
 
 const leaseCallsMax = 64;
 
@@ -114,6 +117,7 @@ function adviceFor(error: unknown, command: string, [first, second]: readonly Ke
 /**
  * @param command names the work in errors.
  * @param options the signal stops the work between two transactions.
+ * @param select gets the keys of each transaction at its turn, and returns those that are still to be written.
  * @throws StoppedError
  */
 export async function applyPlan(
@@ -121,16 +125,18 @@ export async function applyPlan(
   { transactions, rules }: KeyPlan,
   command: "undo" | "import",
   { signal, onProgress }: ReadOptions = {},
+  select?: (keys: readonly KeyDifference[], rule?: TransactionRule) => Promise<readonly KeyDifference[]>,
 ): Promise<Applied> {
   const applied: Applied = { skipped: [], revisions: [] };
   const again = `Run the ${command} again. It shows what is left to do.`;
   for (const [done, keys] of transactions.entries()) {
     const stopped = `the ${command} has stopped after ${done} of ${transactions.length} transactions`;
     const { pauseMs = 0, absentKey } = rules?.[done] ?? {};
-    if (pauseMs > 0) await new Promise<void>((resolve) => client.time.after(pauseMs, resolve));
+    if (pauseMs > 0) await waitOnClock(client, pauseMs);
     if (signal?.aborted === true) throw new StoppedError(`${stopped}: it was interrupted`, again, applied);
     try {
-      for (let left = keys; left.length > 0;) left = await attempt(client, left, absentKey, applied);
+      let left = (await select?.(keys, rules?.[done])) ?? keys;
+      while (left.length > 0) left = await attempt(client, left, absentKey, applied);
     } catch (error) {
       const isUnknown = isOutcomeUnknown(error) && !isTooLarge(error);
       const advice = [adviceFor(error, command, keys), isUnknown ? again : undefined].filter(Boolean).join("\n");

@@ -20,7 +20,9 @@ export {
 } from "./import.ts";
 export { markedNamespaceOf } from "./kubernetes/deletions.ts";
 export { defaultRoot, isNamespaceName } from "./kubernetes/key-shapes.ts";
-export { type NamespacePlan, NoDeletionError, planNamespaceUndo } from "./kubernetes/namespace-undo.ts";
+export { NoDeletionError } from "./kubernetes/namespace-past.ts";
+export { deletionLines, type NamespacePlan, planNamespaceUndo } from "./kubernetes/namespace-undo.ts";
+export { applyUndo, type UndoPlan } from "./kubernetes/object-plan.ts";
 export { isEncryptedObject, objectOf } from "./kubernetes/objects.ts";
 export { findRoot, NamespaceGrouping } from "./kubernetes/root.ts";
 export { clusterPast, copyOfVersion, type KeyPast, type PastVersion, type ReplayRequest } from "./past.ts";

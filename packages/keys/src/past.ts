@@ -4,7 +4,7 @@ import { copyBytes, mapAhead } from "@quorate/base";
 import type { Client, WatchEvent } from "@quorate/client";
 import type { KeyVersion } from "./history/newest-versions.ts";
 import { historyOf } from "./history/versions.ts";
-import { readKey, readKeyNames, type RequestRange } from "./ranges.ts";
+import { compactRevisionOf, readHead, readKey, readKeyNames, type RequestRange } from "./ranges.ts";
 import { searchRange } from "./search.ts";
 
 export interface PastVersion extends KeyVersion {
@@ -22,8 +22,10 @@ export interface ReplayRequest {
 }
 
 export interface KeyPast {
-  /** @param last the newest revision to look at. */
-  lastDeletionOf(key: Uint8Array, last?: number): Promise<PastVersion | undefined>;
+  /** Looks at the revisions from `last` down to `first`. */
+  lastDeletionOf(key: Uint8Array, last?: number, first?: number): Promise<PastVersion | undefined>;
+  /** Returns the lowest `first` of a replay that reaches this revision, or that revision itself. */
+  knownSince(revision: number): Promise<number>;
   /**
    * Visits the keys as they were before `first`, and then their changes up to `last`. Older versions may precede them.
    * The versions of one key come in their order. To keep one, copy it with `copyOfVersion`.
@@ -40,10 +42,24 @@ export const copyOfVersion = (kv: KeyValue): KeyValue => ({
   value: copyBytes(kv.value),
 });
 
+/** Returns the version of a key at a revision. */
+export async function versionAt(past: KeyPast, key: Uint8Array, revision: number): Promise<KeyValue | undefined> {
+  let found: KeyValue | undefined;
+  await past.replay({ ranges: [{ key }], first: revision + 1, last: revision }, ({ type, kv }) => {
+    found = type === "put" ? copyOfVersion(kv) : undefined;
+  });
+  return found;
+}
+
 const readsMax = 32;
 
-/** @param silenceMs how long to wait for the next change. Its methods throw the errors of the client, such as `compacted`. */
-export function clusterPast(client: Client, silenceMs: number): KeyPast {
+/**
+ * Its methods throw the errors of the client, such as `compacted`.
+ *
+ * @param silenceMs how long to wait for the next change.
+ * @param readable a key that the user may read.
+ */
+export function clusterPast(client: Client, silenceMs: number, readable: Uint8Array): KeyPast {
   async function replayRange(
     range: RequestRange,
     { first, last, wants = () => true }: ReplayRequest,
@@ -61,8 +77,16 @@ export function clusterPast(client: Client, silenceMs: number): KeyPast {
   }
 
   return {
-    lastDeletionOf: async (key, last = Infinity) =>
-      (await historyOf(client, { key }, { silenceMs })).versions.find(
+    async knownSince(revision) {
+      const compacted = await compactRevisionOf(
+        client,
+        readable,
+        (await readHead(client, undefined, readable)).revision,
+      );
+      return Math.min(revision, Math.max(1, compacted) + 1);
+    },
+    lastDeletionOf: async (key, last = Infinity, since = 1) =>
+      (await historyOf(client, { key }, { silenceMs, since })).versions.find(
         ({ type, kv }) => type === "delete" && kv.modRevision <= last,
       ),
     async replay(replay, visit) {

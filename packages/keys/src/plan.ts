@@ -12,18 +12,7 @@ export interface KeyDifference {
 }
 
 export interface Skipped extends KeyDifference {
-  /**
-   * - `leaseEnded`: without its lease, the key would stay for ever.
-   * - `createdAgain`: it was deleted, but exists by now.
-   * - `changed`: a client has written it since the preview, or since the loss.
-   * - `mayBeDeleted`: the search for deletions since the loss has not ended, or the cluster has compacted these revisions.
-   * - `changedAgain`: a later revision, which is not to be taken back, has changed it.
-   * - `hasLease`: it belongs to a running program.
-   * - `isLock`: without this key, a lock would get a second holder.
-   * - `isMarked`: Kubernetes had marked this object for deletion.
-   * - `inMarkedNamespace`: Kubernetes had marked its namespace for deletion.
-   * - `addressTaken`: another Service of Kubernetes has its address.
-   */
+  /** `skipLine` explains each. */
   readonly why:
     | "leaseEnded"
     | "createdAgain"
@@ -32,9 +21,21 @@ export interface Skipped extends KeyDifference {
     | "changedAgain"
     | "hasLease"
     | "isLock"
+    // Objects of Kubernetes.
     | "isMarked"
+    | "mayBeMarked"
     | "inMarkedNamespace"
-    | "addressTaken";
+    | "isBeingDeleted"
+    | "ownerGone"
+    | "addressTaken"
+    | "unknownKey"
+    | "noDefinition"
+    | "unknownVersion"
+    | "dropsVersion"
+    | "replaced"
+    | "deletedBefore"
+    | "otherRoot"
+    | "deletedAgain";
 }
 
 export interface TransactionRule {

@@ -1,8 +1,9 @@
 /** Plans as text for people. No control character is left in it. */
 import type { KeyValue } from "@quorate/api";
 import { compareBytes, goQuoteBytes, leaseHex } from "@quorate/base";
+import { encryptionOf, isMarkedForDeletion, objectOf } from "./kubernetes/objects.ts";
 import type { KeyDifference, KeyPlan, Skipped } from "./plan.ts";
-import { keyText, valueText } from "./quoting.ts";
+import { jsonText, keyText, valueText } from "./quoting.ts";
 import { needsChangeLines, ValueChanges } from "./value-changes.ts";
 
 /** A longer key does not widen the column of the others. */
@@ -26,10 +27,21 @@ export function skipLine({ key, wanted, now, why }: Skipped): string {
     hasLease: "it has a lease",
     isLock: "it has a lease, and belongs to a lock or an election",
     isMarked: "that value has Kubernetes' deletion mark",
-    inMarkedNamespace: "Kubernetes was deleting its namespace at that time",
+    mayBeMarked: "it is encrypted, and may have Kubernetes' deletion mark",
+    inMarkedNamespace: "Kubernetes would delete it again with its namespace",
+    isBeingDeleted: "it still exists, but Kubernetes is deleting it",
+    ownerGone: `its owner ${wanted && objectOf(wanted)?.texts("ownerNames").map(jsonText).join(" and ")} is gone, so Kubernetes would delete it again`,
     addressTaken: "another Service has got its cluster IP or its node port",
+    unknownKey: `no current object of its kind is stored with ${jsonText((wanted && encryptionOf(wanted.value)) || "no encryption")}, so the API server may not decode it`,
+    noDefinition: "its CustomResourceDefinition is gone",
+    unknownVersion: "its CustomResourceDefinition has dropped its version, so the API server could not decode it",
+    dropsVersion: "it lacks the version of current objects, so the API server could not decode them",
+    replaced: "its controller has made a new one",
+    deletedBefore: "it was deleted just before its namespace",
+    otherRoot: "it lies outside the prefix of the API server",
+    deletedAgain: `it was written, but Kubernetes has ${now && isMarkedForDeletion(now) ? "marked it for deletion" : "deleted it"} again`,
   };
-  return `skip   ${goQuoteBytes(key)}: ${reasons[why]}`;
+  return `${why === "deletedAgain" ? "gone" : "skip"}   ${goQuoteBytes(key)}: ${reasons[why]}`;
 }
 
 /** Returns the writes of a plan in the order of their keys. */

@@ -4,7 +4,7 @@ import type { Client } from "@quorate/client";
 import { KeysError } from "./errors.ts";
 import { allKeys, joinRanges, type RequestRange } from "./ranges.ts";
 
-function unlessDenied(error: unknown): undefined {
+export function unlessDenied(error: unknown): undefined {
   if (error instanceof KvError && error.code === "permissionDenied") return undefined;
   throw error;
 }

@@ -7,6 +7,7 @@ import { type Events, lastDigestOf } from "../format/events.ts";
 import { plainMarkOf } from "../format/trailer.ts";
 import { routeTo, spansOf } from "../restore/coverage.ts";
 import { gapText, unrestorable } from "../restore/explain.ts";
+import { pointAt } from "../restore/point.ts";
 import { identityAdvice, withSnapshot } from "../restore/rebuild.ts";
 import type { BackupTarget } from "../target.ts";
 import type { LongTask } from "../work.ts";
@@ -49,14 +50,27 @@ export class BackupPast implements KeyPast {
     this.first = snapshotsOf(timeline.segments)[0]?.last ?? this.last;
   }
 
-  async lastDeletionOf(key: Uint8Array, last: number = this.last): Promise<PastVersion | undefined> {
+  async lastDeletionOf(key: Uint8Array, last: number = this.last, first = 0): Promise<PastVersion | undefined> {
     let found: PastVersion | undefined;
     await this.newestFirst(last, (version) => {
+      if (version.kv.modRevision < first) return false;
       if (version.type === "delete" && equalBytes(version.kv.key, key))
         found = { ...version, kv: copyOfVersion(version.kv) };
       return found === undefined;
     });
     return found;
+  }
+
+  async knownSince(revision: number): Promise<number> {
+    const span = spansOf(this.#timeline.segments).find(({ first, last }) => first < revision && revision <= last);
+    return span?.state === "restorable" ? span.first + 1 : revision;
+  }
+
+  /** @throws BackupError */
+  async revisionAt(atMs: number): Promise<number> {
+    const { revision, doubt } = await pointAt(this.#target, this.#timeline, atMs);
+    if (doubt !== undefined) this.warnings.add(doubt);
+    return revision;
   }
 
   /** @returns false if changes may be missing among those that it has visited. */

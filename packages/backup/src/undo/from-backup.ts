@@ -40,17 +40,18 @@ async function timelineOfCluster(
 export async function pastInBackup(
   head: ClusterHead,
   target: BackupTarget,
-  timeline: string | undefined,
+  request: RestoreRequest,
   work: AgentWait,
 ): Promise<BackupPast> {
+  const { timeline } = request;
   const timelines = await waitForAgent(
     target,
     (newest) => timeline !== undefined || !isBehindCluster(newest, head),
     work,
   );
-  const chosen = await timelineOfCluster(target, timelines, { timeline }, head.clusterId, work);
+  const chosen = await timelineOfCluster(target, timelines, request, head.clusterId, work);
   const past = new BackupPast(target, chosen, work);
-  if (isBehindCluster(chosen, head) && timeline === undefined)
+  if (isBehindCluster(chosen, head) && timeline === undefined && chosen === timelines.at(-1))
     past.warnings.add(
       `the backup ends with revision ${past.last}, but the cluster is at ${head.revision}, so check its agent`,
     );

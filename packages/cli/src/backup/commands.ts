@@ -59,7 +59,8 @@ const commands: readonly CtlCommand[] = [
     help: "Takes revisions back, or brings keys to an earlier state; shows the difference, and asks first",
     options: [
       { ...exact("revisions", "Take back only what these revisions changed, as in 98,100-103"), kind: "list" },
-      string("namespace", "Bring back this deleted namespace of Kubernetes"),
+      string("namespace", "Bring back this deleted namespace of Kubernetes, or with --to-time its missing objects"),
+      bool("force", "false", "Also write objects of Kubernetes that may be undecodable, marked or without an owner"),
       { ...exact("prefix", "The keys that begin with this text; can be repeated"), kind: "list" },
       bool("all-keys", "false", "All keys of the cluster"),
       bool("deleted-only", "false", "Only put back keys that do not exist now; never delete or overwrite"),

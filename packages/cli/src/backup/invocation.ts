@@ -78,7 +78,7 @@ export async function withBackupPast<Result>(
   let past: BackupPast | undefined;
   try {
     return await withTarget(c, c.options.string("from"), async (target, work) => {
-      past = await pastInBackup(await readHead(client, work.signal, key), target, givenText(c, "history"), work);
+      past = await pastInBackup(await readHead(client, work.signal, key), target, restoreRequestOf(c), work);
       return await use(past);
     });
   } finally {

@@ -1,29 +1,35 @@
 /** The plan and the preview of `undo --namespace`. */
+import { shellWord } from "@quorate/api";
 import { timeText } from "@quorate/backup";
 import { bytesOfText, escapeControls, textOfBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import {
+  allKeys,
   clusterPast,
+  deletionLines,
   findRoot,
   isCompactedError,
   isNamespaceName,
   jsonText,
   type KeyPast,
   keyText,
+  keyWord,
   type NamespacePlan,
   NoDeletionError,
   planNamespaceUndo,
+  readableRanges,
   skipLine,
 } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
+import { userOfOptions } from "../ctl/user-of-options.ts";
 import { badArgs, givenText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { noteScan, scanCostFor } from "../keys/scanning.ts";
+import { printedCommand } from "../keys/way-back.ts";
 import { columnLines } from "../print/table.ts";
-import { withBackupPast } from "./invocation.ts";
+import { restoreRequestOf, withBackupPast } from "./invocation.ts";
 
-const otherForms = ["to-revision", "to-time", "lost-after"];
 const backupAdvice = "Kubernetes compacts every five minutes. Add --from with the target of `quoratectl backup run`.";
 
 function deletedOf({ options }: Context): number | undefined {
@@ -41,21 +47,38 @@ function prefixOf({ options, args }: Context): string {
 }
 
 export async function planOfNamespace(c: Context, client: Client, name: string): Promise<NamespacePlan> {
-  const other = otherForms.find((flag) => c.options.given(flag));
-  if (other !== undefined) throw badArgs(`--namespace finds the deletion itself, so leave out --${other}`);
+  if (c.options.given("lost-after")) throw badArgs("--namespace and --lost-after exclude each other");
+  const { revision, atMs } = restoreRequestOf(c);
+  if (c.options.given("revisions") && (revision ?? atMs) !== undefined)
+    throw badArgs("with --namespace, give either the deletion with --revisions, or a time");
+  const from = givenText(c, "from");
+  if (atMs !== undefined && from === undefined)
+    throw badArgs(
+      "--to-time needs --from, because only a backup knows the times of revisions",
+      "Without a backup, use --to-revision.",
+    );
   if (!isNamespaceName(name))
     throw badArgs(`${jsonText(name)} is not the name of a namespace`, "A name has small letters, digits and hyphens.");
   const deleted = deletedOf(c);
   const root = await findRoot(client, prefixOf(c));
   const key = bytesOfText(root);
-  const from = givenText(c, "from");
-  const plan = (past: KeyPast): Promise<NamespacePlan> =>
-    planNamespaceUndo(client, past, { root, name, deleted, txnOpsMax: c.options.number("max-txn-ops") });
+  const readable = (await readableRanges(client, userOfOptions(await c.callerOptions()))) ?? [allKeys];
+  const request = {
+    root,
+    name,
+    deleted,
+    readable,
+    isForced: c.options.bool("force"),
+    txnOpsMax: c.options.number("max-txn-ops"),
+  };
+  const plan = (past: KeyPast, at = revision): Promise<NamespacePlan> =>
+    planNamespaceUndo(client, past, { ...request, revision: at });
   try {
-    if (from !== undefined) return await withBackupPast(c, client, key, plan);
+    if (from !== undefined)
+      return await withBackupPast(c, client, key, async (past) => plan(past, atMs && (await past.revisionAt(atMs))));
     const cost = await scanCostFor(c, client, key);
     noteScan(c, cost);
-    return await plan(clusterPast(client, cost.silenceMs));
+    return await plan(clusterPast(client, cost.silenceMs, key));
   } catch (error) {
     if (isCompactedError(error) && from === undefined)
       throw new CommandError(
@@ -68,6 +91,7 @@ export async function planOfNamespace(c: Context, client: Client, name: string):
       from === undefined
         ? backupAdvice
         : "If the cluster was restored since, choose an earlier timeline with --history.",
+      "If only objects in the namespace were deleted, add --to-time with a time before that.",
       `The search was below ${keyText(key)}. If the API server has another --etcd-prefix, give it to --prefix.`,
     ];
     throw new CommandError(Exit.error, error.message, advice.join("\n"));
@@ -75,17 +99,40 @@ export async function planOfNamespace(c: Context, client: Client, name: string):
 }
 
 /** It shows no values, because a namespace has Secrets. */
-export function* namespaceLines({
-  marked,
-  deletion,
-  kinds,
-  skipped,
-  warnings,
-}: NamespacePlan): Generator<string, void> {
-  const time = deletion.atMs === undefined ? "" : `, at ${timeText(deletion.atMs)}`;
-  yield `The deletion of ${keyText(deletion.kv.key)} began at revision ${marked}, and ended at ${deletion.kv.modRevision}${time}.`;
+export function* namespaceLines({ name, revision, deletions, kinds, skipped }: NamespacePlan): Generator<string, void> {
+  const [deletion] = deletions;
+  const time = deletion?.atMs === undefined ? "" : `, at ${timeText(deletion.atMs)}`;
+  yield* deletionLines(deletions);
+  yield deletion === undefined
+    ? `These objects of the namespace ${name} existed at revision ${revision}, and are missing now.`
+    : `The deletion of the namespace ${name} began at revision ${revision + 1}${time}, and ended at revision ${deletion.deleted}.`;
   if (kinds.length > 0)
     yield* columnLines([["KIND", "OBJECTS"], ...kinds.map(([kind, count]) => [escapeControls(kind), String(count)])]);
   yield* skipped.map(skipLine);
-  yield* warnings.map(escapeControls);
+}
+
+/** Returns the commands for the objects that this form of undo leaves behind. */
+export function* leftBehindAdvice(
+  c: Context,
+  { name, skipped, revision, earlierRevision }: NamespacePlan,
+): Generator<string, void> {
+  const given = (...names: string[]): string[] =>
+    names.filter((flag) => c.options.given(flag)).map((flag) => `--${flag} ${shellWord(c.options.string(flag))}`);
+  const command = (...words: string[]): string =>
+    `  ${printedCommand(c, (flags) => ["undo", ...words, ...given("from", "history", "identity"), ...flags])}`;
+  const prefixOption = (key: Uint8Array): string => `--prefix ${keyWord(key)}`;
+  if (skipped.some(({ why }) => why === "deletedBefore")) {
+    yield "If the deletions before the namespace were a mistake too, run this, or choose another state with --to-time:";
+    yield command(
+      `--namespace ${name}`,
+      `--to-revision ${earlierRevision}`,
+      ...c.options.strings("prefix").map(textToBytes).map(prefixOption),
+    );
+  }
+  const folders = skipped.flatMap(({ key, why }) =>
+    why === "otherRoot" ? prefixOption(key.subarray(0, key.lastIndexOf(0x2f) + 1)) : [],
+  );
+  if (folders.length === 0) return;
+  yield "To bring back the keys outside the prefix of the API server, run this:";
+  yield command(...new Set(folders), `--to-revision ${revision}`, "--deleted-only");
 }

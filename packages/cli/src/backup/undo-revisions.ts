@@ -4,13 +4,13 @@ import {
   allKeys,
   isCompactedError,
   jsonText,
-  type KeyPlan,
   parseRevisionSpans,
   planRevert,
   planRevertFrom,
   readableRanges,
   type RequestRange,
   scanCostOf,
+  type UndoPlan,
 } from "@quorate/keys";
 import type { Context } from "../ctl/context.ts";
 import { userOfOptions } from "../ctl/user-of-options.ts";
@@ -31,14 +31,14 @@ export async function planOfRevisions(
   c: Context,
   client: Client,
   named: readonly RequestRange[] | undefined,
-): Promise<KeyPlan> {
+): Promise<UndoPlan> {
   const other = otherForms.find((name) => c.options.given(name));
   if (other !== undefined) throw badArgs(`--revisions and --${other} exclude each other`);
   const text = c.options.strings("revisions").join();
   const spans = parseRevisionSpans(text);
   if (spans === undefined) throw badArgs(`--revisions must be a list such as 98,100-103, not ${jsonText(text)}`);
   const ranges = named ?? (await ownRanges(c, client));
-  const request = { ranges, spans, txnOpsMax: c.options.number("max-txn-ops") };
+  const request = { ranges, spans, isForced: c.options.bool("force"), txnOpsMax: c.options.number("max-txn-ops") };
   if (c.options.given("from"))
     return await withBackupPast(c, client, ranges[0]?.key, (past) => planRevertFrom(client, past, past.last, request));
   const cost = await scanCostOf(client, ranges[0]?.key);

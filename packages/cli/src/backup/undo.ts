@@ -5,12 +5,11 @@ import type { Client } from "@quorate/client";
 import {
   allKeys,
   type Applied,
-  applyPlan,
+  applyUndo,
   isCompactedError,
   type RequestRange,
   keysDeletedAfter,
   type KeyPlan,
-  markedNamespaceOf,
   planLines,
   planSummary,
   planUndo,
@@ -21,6 +20,7 @@ import {
   skipLine,
   type Skipped,
   StoppedError,
+  type UndoPlan,
 } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
@@ -41,7 +41,8 @@ import { clusterLine, printAll } from "../keys/output.ts";
 import { noteScan, scanCostFor } from "../keys/scanning.ts";
 import { stoppedAdvice, undoCommand } from "../keys/way-back.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
-import { namespaceLines, planOfNamespace } from "./undo-namespace.ts";
+import { restartAdvice, skipAdvice } from "./undo-advice.ts";
+import { leftBehindAdvice, namespaceLines, planOfNamespace } from "./undo-namespace.ts";
 import { planOfRevisions } from "./undo-revisions.ts";
 import { unconfirmedText, withoutRevision } from "./undo-search.ts";
 
@@ -61,7 +62,7 @@ function rangesOf({ options, args }: Context): RequestRange[] {
   return isPrefix ? rangesOfPrefixes(keys) : keys.map((key) => ({ key }));
 }
 
-async function planOf(c: Context, client: Client, from: string | undefined): Promise<KeyPlan> {
+async function planOf(c: Context, client: Client, from: string | undefined): Promise<UndoPlan> {
   const { options, args } = c;
   if (options.given("revisions")) {
     const namesKeys = args.length > 0 || options.given("prefix") || options.bool("all-keys");
@@ -80,6 +81,7 @@ async function planOf(c: Context, client: Client, from: string | undefined): Pro
     ranges,
     lostAfter,
     isDeletedOnly: c.options.bool("deleted-only"),
+    isForced: c.options.bool("force"),
     txnOpsMax: c.options.number("max-txn-ops"),
   };
   if (lostAfter !== undefined && request.timeline === undefined)
@@ -92,7 +94,7 @@ async function planOf(c: Context, client: Client, from: string | undefined): Pro
     );
     printRebuilt(c.io, request, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
-    const planWith = (deletedSince: Selection["deletedSince"], basis?: number): Promise<KeyPlan> =>
+    const planWith = (deletedSince: Selection["deletedSince"], basis?: number): Promise<UndoPlan> =>
       planUndo(client, { ...settings, basis, deletedSince, isInBackup: found.isInBackup, past: found.keys.values() });
     // Plan first without a search for deletions. This draft shows which keys need the search.
     const draft = await planWith({ keys: new Set(), isComplete: false });
@@ -140,31 +142,22 @@ function scopeWords({ options, args }: Context): string[] {
 function isLeft({ options }: Context, { why }: Skipped): boolean {
   // Locks come and go below a prefix, and are no part of its state.
   if (why === "isLock") return options.given("revisions");
+  if (why === "replaced") return false;
   // With --deleted-only, the user has asked to leave the keys that exist.
   return why !== "createdAgain" || options.given("lost-after");
 }
 
 function nothingText({ options }: Context, { skipped }: KeyPlan): string {
   const subject = `no ${skipped.length > 0 ? "other " : ""}key`;
-  if (options.given("namespace")) return "the namespace is back";
+  if (options.given("namespace")) return `no ${skipped.length > 0 ? "other " : ""}object of the namespace is missing`;
   if (options.given("revisions")) return `${subject} there still has a change of these revisions`;
   if (options.given("lost-after")) return `${subject} lacks a write`;
   return `${subject} ${options.bool("deleted-only") ? "of that state is missing" : "there differs from that state"}`;
 }
 
-function namespaceAdvice({ skipped }: KeyPlan): string[] {
-  const names = skipped.flatMap(
-    ({ wanted, why }) => (why === "isMarked" && wanted && markedNamespaceOf(wanted)?.name) || [],
-  );
-  return names.map(
-    (name) =>
-      `That state is too late for the namespace ${name}. \`quoratectl undo --namespace ${name}\` brings it back.`,
-  );
-}
-
-async function apply(c: Context, client: Client, plan: KeyPlan): Promise<Applied> {
+async function apply(c: Context, client: Client, plan: UndoPlan): Promise<Applied> {
   try {
-    return await withWork(c.io, (work) => applyPlan(client, plan, "undo", stepOf(work, "Writing transactions:")));
+    return await withWork(c.io, (work) => applyUndo(client, plan, stepOf(work, "Writing transactions:")));
   } catch (error) {
     if (!(error instanceof StoppedError)) throw error;
     throw new CommandError(Exit.error, escapeControls(error.message), stoppedAdvice(c, scopeWords(c), error));
@@ -180,25 +173,36 @@ export async function undo(c: Context): Promise<number> {
   const ofNamespace = name === undefined ? undefined : await planOfNamespace(c, client, name);
   const plan = ofNamespace ?? (await planOf(c, client, from));
   await printAll(c.io, ofNamespace === undefined ? planLines(plan) : namespaceLines(ofNamespace), "\n");
+  await printAll(c.io, plan.warnings.map(escapeControls), "\n");
   // Print the cluster after the keys, so that a long plan does not push this line off the screen.
   c.io.err(`${clusterLine(c, plan.clusterId)}\n`);
-  let left = plan.skipped.filter((one) => isLeft(c, one)).length;
+  let left = plan.skipped.filter((one) => isLeft(c, one));
   if (plan.transactions.length === 0) {
-    c.io.out(left > 0 ? "Nothing was undone.\n" : `Nothing to undo: ${nothingText(c, plan)}.\n`);
+    c.io.out(left.length > 0 ? "Nothing was undone.\n" : `Nothing to undo: ${nothingText(c, plan)}.\n`);
   } else {
     c.io.out(`\n${planSummary(plan)}\n`);
     await confirm(c);
     const { skipped, revisions } = await apply(c, client, plan);
-    for (const one of skipped) c.io.out(`${skipLine(one)}\n`);
-    left += skipped.length;
+    await printAll(c.io, skipped.map(skipLine), "\n");
+    left = left.concat(skipped);
     c.io.out(
-      `${left === 0 ? "Undone." : "The other keys are undone."} The state before this undo is revision ${plan.basis}.\n`,
+      `${left.length === 0 ? "Undone." : "The other keys are undone."} The state before this undo is revision ${plan.basis}.\n`,
     );
     const back = undoCommand(c, scopeWords(c), revisions);
     // The controllers of Kubernetes change the objects at once, so that undo would skip many.
     if (back !== undefined && name === undefined) c.io.out(`To go back: ${back}\n`);
+    await printAll(c.io, restartAdvice(plan), "\n");
   }
-  if (left === 0) return Exit.success;
-  const advice = ["The lines with `skip` name them, and say why.", ...namespaceAdvice(plan)];
-  throw new CommandError(Exit.incomplete, `skipped ${keyCountText(left)}`, advice.join("\n"));
+  if (left.length === 0) return Exit.success;
+  const isLost = left.some(({ why }) => why === "deletedAgain");
+  const advice = [
+    `The lines with \`skip\` ${isLost ? "or `gone` " : ""}name them, and say why.`,
+    ...skipAdvice(left),
+    ...(ofNamespace === undefined ? [] : leftBehindAdvice(c, ofNamespace)),
+  ];
+  throw new CommandError(
+    Exit.incomplete,
+    `skipped ${isLost ? "or lost " : ""}${keyCountText(left.length)}`,
+    advice.join("\n"),
+  );
 }

@@ -1,58 +1,7 @@
 /** The commands for the keys of Kubernetes, at a real member. `tests/e2e/runbook-kubeadm.test.ts` has real objects. */
-import { decodeKeyValue } from "@quorate/api";
 import { expect, test } from "vitest";
 import { withMember } from "../../../client/src/testing/test-members.ts";
-import { runCtl } from "../ctl/main.ts";
-import { FakeIo } from "../testing/fake-io.ts";
-// Virtual time does not wait for modules that a command loads.
-import "../backup/undo.ts";
-import "./history.ts";
-
-const mark = { deletionTimestamp: "now" };
-
-function setUp(net, root = "/registry/") {
-  const client = net.client();
-  const ctl = async (line, code = 0, more = {}) => {
-    const io = Object.assign(new FakeIo({ connect: net.connect }), more);
-    expect(await runCtl(["--endpoints=m1:2379", ...line.split(" ")], io), io.errors).toBe(code);
-    return { out: io.output.toString(), err: io.errors };
-  };
-  const putRaw = async (key, value) =>
-    (await client.put({ key: Buffer.from(root + key), value: Buffer.from(value) })).header.revision;
-  const put = (key, kind, metadata = {}, spec = {}) =>
-    putRaw(key, JSON.stringify({ kind, metadata: { uid: key, ...metadata }, spec }));
-  const del = async (key) => (await client.deleteRange({ key: Buffer.from(root + key) })).header.revision;
-  const rows = async () =>
-    (await client.range({ key: Buffer.from("/"), rangeEnd: Buffer.from("0") })).kvs.map((row) => decodeKeyValue(row));
-  const state = async () =>
-    Object.fromEntries(
-      (await rows()).map(({ key, value }) => [
-        Buffer.from(key).toString().slice(root.length),
-        Buffer.from(value).toString(),
-      ]),
-    );
-  const fill = async () => {
-    for (const name of ["default", "shop"]) await put(`namespaces/${name}`, "Namespace");
-    await put("ipaddresses/10.0.0.9", "IPAddress", {}, { parentRef: { namespace: "shop", name: "web" } });
-    await put("services/specs/shop/web", "Service", {}, { clusterIPs: ["10.0.0.9"] });
-    await put("replicasets/shop/web", "ReplicaSet");
-    await put("pods/shop/web", "Pod", { ownerReferences: [{ uid: "replicasets/shop/web" }] });
-    await put("example.com/widgets/shop/w", "Widget");
-    await putRaw("secrets/shop/password", "k8s:enc:aescbc:v1:key:\0");
-  };
-  /** Deletes as the namespace controller does. Returns the revisions of the mark and of the end. */
-  const deleteShop = async (meanwhile = async () => undefined, metadata = {}) => {
-    const marked = await put("namespaces/shop", "Namespace", { ...metadata, ...mark });
-    await meanwhile();
-    for (const key of Object.keys(await state()).filter((one) => /\/shop\/|^ipaddresses/.test(one))) {
-      if (key.startsWith("pods/")) await put(key, "Pod", mark);
-      await del(key);
-    }
-    await put("namespaces/shop", "Namespace", { ...metadata, ...mark, again: true });
-    return { marked, deleted: await del("namespaces/shop") };
-  };
-  return { client, ctl, put, putRaw, del, rows, state, fill, deleteShop };
-}
+import { definitionKey, fakeControlPlane as setUp, mark } from "../testing/fake-control-plane.ts";
 
 test.each(["/registry/", "/k8s/prod/"])(
   "undo --namespace brings back that namespace below %s, and nothing else",
@@ -63,6 +12,7 @@ test.each(["/registry/", "/k8s/prod/"])(
       const others = ["clusterroles/shop", "example.com/gadgets/shop", "jobs/team/shop", "pods/shop-2/web"];
       for (const key of [...others, "configmaps/shop/old"]) await put(key, "Other");
       await del("configmaps/shop/old");
+      for (let renewals = 0; renewals < 7; renewals++) await put("masterleases/10.0.0.1", "Endpoints");
       const expected = await state();
       await put("pods/shop/leaving", "Pod", mark);
       await deleteShop(async () => {
@@ -85,8 +35,8 @@ test.each(["/registry/", "/k8s/prod/"])(
       );
       expect(order).toEqual([0, 1, 2, 3].map((step) => order[0] + step));
 
-      await del("pods/shop/web");
-      expect((await ctl("undo --namespace shop --yes")).out).toContain("Nothing to undo: the namespace is back.");
+      expect(out).toMatch(/\nNow restart kube-controller-manager.*\n$/);
+      expect((await ctl("undo --namespace shop --yes")).out).toContain("Nothing to undo: no object");
     })(),
 );
 
@@ -102,7 +52,7 @@ test(
     await deleteShop(async () => expect((await ctl("undo --namespace shop", 1)).err).toContain("is still deleting"));
     await put("namespaces/shop", "Namespace", { uid: "new" });
     const [flag] = /--revisions \d+/.exec((await ctl("undo --namespace shop --yes", 1)).err);
-    expect(Object.keys(await state())).toEqual(["namespaces/default", "namespaces/shop"]);
+    expect(Object.keys(await state())).toEqual([definitionKey, "namespaces/default", "namespaces/shop"]);
     await deleteShop(undefined, { uid: "new" });
     expect((await ctl("undo --prefix /registry/", 128)).err).toMatch(
       new RegExp(`--namespace shop\n.*\n +--namespace shop ${flag}\n`),
@@ -123,7 +73,7 @@ test(
     expect((await ctl("undo --namespace shop", 1, { readLine })).err).toContain(
       'a client has created "/registry/namespaces/shop"',
     );
-    expect(Object.keys(await state())).toEqual(["namespaces/default", "namespaces/shop"]);
+    expect(Object.keys(await state())).toEqual([definitionKey, "namespaces/default", "namespaces/shop"]);
   }),
 );
 
@@ -151,21 +101,136 @@ test(
   }),
 );
 
-test(
-  "undo --namespace finds the start of an encrypted deletion, and asks to stop the controllers",
+test.each([
+  ["the mark is followed by several statuses", [300, 340, 355, 1500, 1490, 1520], 340],
+  ["a large namespace was never changed", [2000, 2015, 3200], 2000],
+  ["a large namespace was changed", [2000, 2040, 2055, 3200], undefined],
+  ["a status grows much", [300, 315, 1500, 1510, 2600], undefined],
+  ["a finalizer is removed after the mark", [300, 315, 290, 1500], undefined],
+  ["no controller has written a status", [300, 315], undefined],
+])("undo --namespace finds an encrypted mark for sure or asks for a time if %s", (_, sizes, wanted) =>
   withMember(async ({ net }) => {
     const { ctl, putRaw, del, state } = setUp(net);
-    const keys = ["pods/shop/web", "serviceaccounts/shop/default", "namespaces/shop"];
-    for (const key of keys) await putRaw(key, "k8s:enc:first");
-    await putRaw("namespaces/shop", "k8s:enc:labelled");
+    for (const size of sizes) await putRaw("namespaces/shop", "k8s:enc:".padEnd(size, "x"));
+    await del("namespaces/shop");
+    const { out, err } = await ctl("undo --namespace shop --yes", wanted === undefined ? 1 : 0);
+    expect(out + err).toContain(wanted === undefined ? "Add --to-time" : "Stop kube-controller-manager");
+    expect((await state())["namespaces/shop"]?.length).toBe(wanted);
+  })(),
+);
+
+test(
+  "undo --namespace names what was deleted just before, and its command adds that to the namespace",
+  withMember(async ({ net }) => {
+    const { ctl, put, putRaw, del, state, fill, deleteShop } = setUp(net);
+    await fill();
+    await put("secrets/shop/sh.helm.release.v1.web.v1", "Secret", { labels: { status: "uninstalling" } });
+    await put("events/shop/expired", "Event");
+    await put("secrets/default/plain", "Secret");
+    await putRaw("secrets/default/encrypted", "k8s:enc:aescbc:v1:key:\0");
     const before = await state();
-    for (const key of ["namespaces/shop", "pods/shop/web"]) await putRaw(key, "k8s:enc:marked");
-    for (const key of keys) {
-      if (key === "namespaces/shop") await putRaw(key, "k8s:enc:status");
+    for (const key of [
+      "replicasets/shop/web",
+      "pods/shop/web",
+      "secrets/shop/sh.helm.release.v1.web.v1",
+      "events/shop/expired",
+    ])
       await del(key);
-    }
-    expect((await ctl("undo --namespace shop --yes")).out).toContain("Stop kube-controller-manager");
+    await deleteShop();
+    const { out, err } = await ctl("undo --namespace shop --yes", 7);
+    expect(out.match(/\w+(?=\/shop.*deleted just before)/g)).toEqual(["secrets", "replicasets"]);
+    const [command] = /undo --namespace shop --to-revision \d+/.exec(err);
+    expect((await ctl(`${command} --yes`)).out).toContain("`helm rollback -n shop web 1`");
     expect(await state()).toEqual(before);
+    await ctl("undo --namespace shop");
+  }),
+);
+
+test.each([
+  [0, true],
+  [8, false],
+])(
+  "after a compaction %i renewals before the mark, undo --namespace warns of its short search: %s",
+  (renewals, warns) =>
+    withMember(async ({ net }) => {
+      const { client, ctl, put, fill, deleteShop } = setUp(net);
+      await fill();
+      await client.compact({ revision: await put("configmaps/default/a", "ConfigMap") });
+      for (let done = 0; done < renewals; done++) await put("masterleases/10.0.0.1", "Endpoints");
+      await deleteShop();
+      expect((await ctl("undo --namespace shop --yes")).out.includes("is too short")).toBe(warns);
+    })(),
+);
+
+test(
+  "undo --namespace with a revision keeps a new namespace and its objects, and refuses a revision in the deletion",
+  withMember(async ({ net }) => {
+    const { ctl, put, state, fill, deleteShop } = setUp(net);
+    await fill();
+    const { marked } = await deleteShop();
+    await put("namespaces/shop", "Namespace", { uid: "new" });
+    await put("example.com/widgets/shop/w", "Widget", { uid: "new" });
+    await put("pods/shop/web-2", "Pod", { ownerReferences: [{ uid: "other", name: "web" }] });
+    const before = await state();
+    expect((await ctl(`undo --namespace shop --to-revision ${marked}`, 1)).err).toContain("was being deleted");
+    const [flag] = /--to-revision \d+/.exec((await ctl("undo --namespace shop", 1)).err);
+    const { out } = await ctl(`undo --namespace shop ${flag} --yes`);
+    expect(out).toMatch(
+      /pods\/shop\/web": its controller has made a new one[^]*widgets\/shop\/w": it was created again/,
+    );
+    expect(await state()).toMatchObject({ ...before, "replicasets/shop/web": expect.any(String) });
+    expect(await state()).not.toHaveProperty(["pods/shop/web"]);
+  }),
+);
+
+test(
+  "undo --namespace names the volumes of a dying and of a new namespace first, and lists each deletion",
+  withMember(async ({ net }) => {
+    const { ctl, put, fill, deleteShop } = setUp(net);
+    await fill();
+    for (const [name, namespace, persistentVolumeReclaimPolicy] of [
+      ["a", "shop", "Delete"],
+      ["b", "shop", "Retain"],
+      ["c", "team", "Delete"],
+    ])
+      await put(
+        `persistentvolumes/${name}`,
+        "Volume",
+        {},
+        { claimRef: { namespace, name: "x", uid: "x" }, persistentVolumeReclaimPolicy },
+      );
+    await put("persistentvolumeclaims/shop/data", "Claim", {}, { volumeName: "c" });
+    const expectRetain = async () =>
+      expect((await ctl("undo --namespace shop", 1)).err).toMatch(
+        /kubectl patch pv a -p .*Retain.*\n.*(gone|delete it)/,
+      );
+    const first = await deleteShop(expectRetain);
+    await put("namespaces/shop", "Namespace", { uid: "new" });
+    await expectRetain();
+    const second = await deleteShop(undefined, { uid: "new" });
+    expect((await ctl("undo --namespace shop", 1, { readLine: async () => "n" })).out.match(/--revisions.*/g)).toEqual([
+      `--revisions ${second.deleted}: at 2027-01-08T14:05:12Z, with 1 objects`,
+      `--revisions ${first.deleted}: at 2027-01-08T14:05:12Z, with 8 objects`,
+    ]);
+    expect((await ctl(`undo --namespace shop --revisions ${first.deleted} --yes`)).out).toContain(
+      "The volume c now belongs to another claim, team/x.",
+    );
+  }),
+);
+
+test(
+  "undo --namespace names keys below another root, but not those of another control plane",
+  withMember(async ({ net }) => {
+    const { ctl, fill, deleteShop } = setUp(net);
+    const [all, other] = [setUp(net, "/"), setUp(net, "/other/")];
+    await fill();
+    await other.fill();
+    await all.putRaw("openshift.io/routes/shop/web", "k8s\0");
+    await deleteShop(() => Promise.all([all.del("openshift.io/routes/shop/web"), other.del("secrets/shop/password")]));
+    const { out, err } = await ctl("undo --namespace shop --yes", 7);
+    expect(out.match(/^skip.*/gm)).toEqual([expect.stringContaining("/openshift.io/routes/shop/web")]);
+    await ctl(`${/undo --prefix .* --deleted-only/.exec(err)[0]} --yes`);
+    expect(await all.state()).toHaveProperty(["openshift.io/routes/shop/web"]);
   }),
 );
 
@@ -180,6 +245,7 @@ test(
     expect(out).toContain('"/registry/namespaces/shop": that value has Kubernetes\' deletion mark');
     expect(err).toContain("`quoratectl undo --namespace shop`");
     expect(Object.keys(await state()).filter((key) => !key.startsWith("ipaddresses"))).toEqual([
+      definitionKey,
       "configmaps/default/a",
       "namespaces/default",
     ]);
@@ -191,7 +257,8 @@ test(
 test.each([
   ["undo --namespace Shop", "is not the name of a namespace"],
   ["undo --namespace shop web", "takes one name"],
-  ["undo --namespace shop --to-revision 3", "leave out --to-revision"],
+  ["undo --namespace shop --to-revision 3 --revisions 4", "either the deletion"],
+  ["undo --namespace shop --to-time 14:05", "--to-time needs --from"],
   ["undo --namespace shop --revisions 3-4", "takes the one revision"],
   ["undo --namespace shop --identity key", "--identity needs --from"],
   ["history a --history 1", "--history needs --from"],
@@ -208,7 +275,7 @@ test(
     await put("pods/shop/web", "Pod", { ...mark, managedFields: [{ manager: "kubelet" }] });
     const { out, err } = await ctl("history /registry/pods/shop/web");
     expect(out.match(/\(.*bytes\)/g)).toEqual([
-      "(Pod, marked for deletion, last manager kubelet, 125 bytes)",
+      "(Pod, marked for deletion, last manager kubelet, 172 bytes)",
       "(Pod, 11 bytes)",
       "(encrypted by Kubernetes, 16 bytes)",
     ]);

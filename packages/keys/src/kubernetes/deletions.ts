@@ -1,7 +1,6 @@
 /** What each undo must know about the way in which Kubernetes deletes. */
 import type { KeyValue } from "@quorate/api";
 import { textOfBytes } from "@quorate/base";
-import type { Skipped } from "../plan.ts";
 import {
   accountKey,
   defaultRoot,
@@ -16,16 +15,6 @@ import { isMarkedForDeletion } from "./objects.ts";
 export function markedNamespaceOf(kv: KeyValue): NamespaceKey | undefined {
   const named = parseNamespaceKey(textOfBytes(kv.key));
   return named && isMarkedForDeletion(kv) ? named : undefined;
-}
-
-/** Returns a function that tells why Kubernetes would delete one of these values again. */
-export function doomAmong(values: readonly KeyValue[]): (kv: KeyValue) => Skipped["why"] | undefined {
-  const namespaces = values.flatMap((kv) => markedNamespaceOf(kv) ?? []);
-  return (kv) => {
-    if (isMarkedForDeletion(kv)) return "isMarked";
-    const isInside = namespaces.some(({ root, name }) => namespaceOfKey(root, textOfBytes(kv.key)) === name);
-    return isInside ? "inMarkedNamespace" : undefined;
-  };
 }
 
 /** The part of a `Deletion` that matters here. */

@@ -17,6 +17,7 @@ import { KeysError } from "../errors.ts";
 import { shortKeyText } from "../quoting.ts";
 
 export const defaultRoot = "/registry/";
+export const definitions = "apiextensions.k8s.io/customresourcedefinitions";
 
 export interface ObjectKey {
   /** Such as `pods`, `services/specs` or `example.com/widgets`. */

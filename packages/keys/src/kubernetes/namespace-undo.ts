@@ -1,98 +1,75 @@
-/** Plans the writes that bring a deleted namespace back. */
+/** Plans the writes that bring back the missing objects of a namespace, and the namespace itself. */
 import type { KeyValue } from "@quorate/api";
-import { bytesOfText, equalBytes, mapAhead, textOfBytes } from "@quorate/base";
+import { bytesOfText, mapAhead, textOfBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { withLiveLeases } from "../apply.ts";
 import { KeysError } from "../errors.ts";
-import type { KeyPast, PastVersion } from "../past.ts";
-import { batchBytesMax, type KeyDifference, type KeyPlan, type Skipped, toTransactions } from "../plan.ts";
-import { rangeOfPrefix, readHead, readKey, readKeys } from "../ranges.ts";
-import { type NamespaceKey, namespaceKey, type ObjectKey, parseObjectKey } from "./key-shapes.ts";
-import { isMarkedForDeletion, type StoredObject, objectOf } from "./objects.ts";
-import { removalOf, removedObjects, serviceKeyOf } from "./removed-objects.ts";
-import { type Ordered, wavesOf } from "./write-order.ts";
+import type { KeyPast } from "../past.ts";
+import type { Skipped } from "../plan.ts";
+import { skipLine } from "../preview.ts";
+import { readHead, readKey } from "../ranges.ts";
+import {
+  derivedResources,
+  isMarkedAgain,
+  isSameObject,
+  type ObjectChange,
+  Surroundings,
+  toObjectChange,
+  transientResources,
+} from "./changes.ts";
+import type { HarmOptions } from "./harms.ts";
+import { namespaceKey } from "./key-shapes.ts";
+import { type NamespaceDeletion, oldStateOf, type PastRequest } from "./namespace-past.ts";
+import { planObjects, type UndoPlan } from "./object-plan.ts";
+import { hasKubernetesFormat, isMarkedForDeletion } from "./objects.ts";
+import type { EarlierDeletion } from "./removed-objects.ts";
+import { rootFinder } from "./root.ts";
+import { retainAdvice } from "./warnings.ts";
+import { passiveKinds } from "./write-order.ts";
 
-export interface NamespaceRequest extends NamespaceKey {
-  /** The revision of the deletion. Default: that of the last one. */
-  readonly deleted?: number | undefined;
+export interface NamespaceRequest extends PastRequest, Pick<HarmOptions, "isForced"> {
   readonly txnOpsMax: number;
 }
 
-export interface NamespacePlan extends KeyPlan {
-  readonly marked: number;
-  readonly deletion: PastVersion;
+export interface NamespacePlan extends UndoPlan {
+  readonly name: string;
+  /** The revision of the old state. */
+  readonly revision: number;
+  readonly deletions: readonly NamespaceDeletion[];
   /** How many objects come back, in the order of their kinds. */
   readonly kinds: readonly (readonly [kind: string, count: number])[];
-  /** Sentences about what cannot come back, and what the user must do. */
-  readonly warnings: readonly string[];
+  /** The revision before the first skipped object that was `deletedBefore`. */
+  readonly earlierRevision: number;
 }
 
-/** No deletion of the namespace is known. */
-export class NoDeletionError extends KeysError {}
-
-interface Item extends ObjectKey, Ordered, KeyDifference {
-  readonly wanted: KeyValue;
-}
-
-/** The watches of controllers usually lag by milliseconds. */
-const wavePauseMs = 2000;
 const readsMax = 32;
-/** No controller deletes or creates other objects because of these, so their owners need not be known. */
-const passiveKinds: ReadonlyMap<string, string> = new Map([
-  ["secrets", "Secret"],
-  ["configmaps", "ConfigMap"],
-]);
+/** A longer pause between two deletions separates two acts. */
+const actPauseMs = 60_000;
 
-const uidOf = (kv: KeyValue): string | undefined => objectOf(kv)?.texts("uid")[0];
-
-const isSameObject = (a: KeyValue, b: KeyValue): boolean =>
-  equalBytes(a.value, b.value) || (uidOf(a) !== undefined && uidOf(a) === uidOf(b));
-
-/** Returns what no two Services may share. */
-const addressesOf = (service: StoredObject | undefined): string[] => [
-  ...(service?.texts("clusterIps") ?? []).filter((address) => address !== "None"),
-  ...(["nodePorts", "healthPort"] as const).flatMap((field) => service?.texts(field) ?? []),
-];
-
-/** Returns the Services whose cluster IP or node port another Service has got since, and their IPAddress objects. */
-async function withTakenAddress(client: Client, root: string, items: readonly Item[], basis: number): Promise<Item[]> {
-  const services = items.filter(({ resource }) => resource === "services/specs");
-  if (services.length === 0) return [];
-  const own = new Set(services.map(({ key }) => textOfBytes(key)));
-  const taken = new Set<string>();
-  for await (const kv of readKeys(client, rangeOfPrefix(bytesOfText(`${root}services/specs/`)), basis))
-    if (!own.has(textOfBytes(kv.key))) for (const address of addressesOf(objectOf(kv))) taken.add(address);
-  const lost = services.filter(({ object }) => addressesOf(object).some((address) => taken.has(address)));
-  const keys = new Set(lost.map(({ key }) => textOfBytes(key)));
-  return [
-    ...lost,
-    ...items.filter((one) => one.resource === "ipaddresses" && keys.has(serviceKeyOf(root, one.wanted))),
-  ];
+/** Returns the deletions that lead up to the mark, as those of `helm uninstall` do, without the work of controllers. */
+function justBefore(root: string, earlier: readonly EarlierDeletion[]): EarlierDeletion[] {
+  const wanted = earlier.filter(({ kv }) => {
+    const { resource = "leases", object } = toObjectChange(root, kv) ?? {};
+    const hasOwner = object ? object.owners.length > 0 : derivedResources.includes(resource);
+    return !hasOwner && resource !== "leases" && !transientResources.includes(resource);
+  });
+  wanted.sort((a, b) => b.revision - a.revision);
+  const end = wanted.findIndex(({ aheadMs }, at) => aheadMs - (wanted[at - 1]?.aheadMs ?? 0) > actPauseMs);
+  return end < 0 ? wanted : wanted.slice(0, end);
 }
 
-async function warningsOf(client: Client, root: string, items: readonly Item[], basis: number): Promise<string[]> {
-  const warnings: string[] = [];
-  for (const { resource, name, object } of items) {
-    const [volume] = resource === "persistentvolumeclaims" ? (object?.texts("volume") ?? []) : [];
-    const stored = volume && (await readKey(client, bytesOfText(`${root}persistentvolumes/${volume}`), basis));
-    if (volume !== undefined && (!stored || isMarkedForDeletion(stored)))
-      warnings.push(`The volume ${volume} was deleted, and cannot come back. Its claim ${name} returns without data.`);
-    if (resource === "services/specs" && object?.texts("serviceType")[0] === "LoadBalancer")
-      warnings.push(`The load balancer of the Service ${name} cannot come back. A new one may get another address.`);
-  }
-  const hidden = items.filter(({ resource, object }) => object === undefined && !passiveKinds.has(resource));
-  if (hidden.length > 0)
-    warnings.push(
-      `The owners and volumes of the ${[...new Set(hidden.map(({ resource }) => resource))].join(", ")} cannot be read. ` +
-        "Stop kube-controller-manager on all nodes before you go on, or it may delete them again. Start it afterwards.",
-    );
-  return warnings;
+export function deletionLines(deletions: readonly NamespaceDeletion[]): string[] {
+  if (deletions.length < 2) return [];
+  const lines = deletions.map(({ deleted, atMs, objectCount }) => {
+    const time = atMs === undefined ? "an unknown time" : new Date(atMs).toISOString().replace(/\.\d+/, "");
+    return `  --revisions ${deleted}: at ${time}, with ${objectCount ?? "an unknown number of"} objects`;
+  });
+  return ["A namespace of this name was deleted several times. The first of these deletions is the default:", ...lines];
 }
 
-function kindsOf(items: readonly Item[]): NamespacePlan["kinds"] {
-  const kindOf = ({ resource, object }: Item): string =>
+function kindsOf(objects: readonly ObjectChange[]): NamespacePlan["kinds"] {
+  const kindOf = ({ resource, object }: ObjectChange): string =>
     object?.kind ?? `${passiveKinds.get(resource) ?? resource} (encrypted)`;
-  return [...Map.groupBy(items, kindOf)]
+  return [...Map.groupBy(objects, kindOf)]
     .map(([kind, { length }]) => [kind, length] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));
 }
@@ -101,76 +78,77 @@ function kindsOf(items: readonly Item[]): NamespacePlan["kinds"] {
 export async function planNamespaceUndo(
   client: Client,
   past: KeyPast,
-  named: NamespaceRequest,
+  request: NamespaceRequest,
 ): Promise<NamespacePlan> {
-  const { root, name, txnOpsMax } = named;
-  const key = bytesOfText(namespaceKey(root, name));
-  const existing = await readKey(client, key, 0);
-  if (existing !== undefined && isMarkedForDeletion(existing))
-    throw new KeysError(
-      `Kubernetes is still deleting the namespace ${name}, and would delete its objects again`,
-      `Nothing was changed. Wait until it is gone. \`kubectl describe namespace ${name}\` shows what holds it up.`,
-    );
-  const deletion = await past.lastDeletionOf(key, named.deleted);
-  if (deletion === undefined || deletion.kv.modRevision < (named.deleted ?? 0)) {
-    const where = named.deleted === undefined ? "" : ` at revision ${named.deleted}`;
-    throw new NoDeletionError(
-      `no deletion of the namespace ${name} was found${where}${existing ? ", and it exists" : ""}`,
-    );
-  }
-  const deleted = deletion.kv.modRevision;
-  const { namespace, marked } = await removalOf(past, named, deleted);
-  if (existing !== undefined && !isSameObject(existing, namespace))
-    throw new KeysError(
-      `a new namespace ${name} exists, and the undo does not overwrite it`,
-      `Nothing was changed. To replace it, stop the program that has created it, and delete it. Then repeat this command with \`--revisions ${deleted}\`, which names the deletion of the old one.`,
-    );
-  const objects = [namespace, ...(await removedObjects(past, named, marked, deleted))];
-
-  const { clusterId, revision: basis } = await readHead(client, undefined, key);
-  const toItem = async (wanted: KeyValue): Promise<Item> => {
-    const parsed = parseObjectKey(root, textOfBytes(wanted.key)) as ObjectKey;
-    // An event may have expired, and the API server creates a missing IPAddress itself.
-    const isOptional = parsed.resource === "events" || parsed.resource === "ipaddresses";
-    const now = await readKey(client, wanted.key, basis);
-    return { ...parsed, key: wanted.key, wanted, now, object: objectOf(wanted), isOptional };
+  const { root, name } = request;
+  const refusal = async (message: string, ...steps: string[]): Promise<KeysError> => {
+    const retain = await retainAdvice(new Surroundings(client), request);
+    return new KeysError(message, ["Nothing was changed.", ...retain, ...steps].join("\n"));
   };
-  const allWaves = wavesOf(await Array.fromAsync(mapAhead(objects, readsMax, toItem)));
-  const namespaceWave = allWaves.findIndex((wave) => wave.some(({ resource }) => resource === "namespaces"));
-  // Once the namespace is back, so were the objects before it. If they are missing, someone has deleted them since.
-  const open = allWaves.slice(existing === undefined ? 0 : namespaceWave + 1).flat();
-  // An object exists after an interrupted undo. It has a mark if someone has removed the finalizer of the namespace.
-  const missing = open.filter(({ now }) => now === undefined || isMarkedForDeletion(now));
-  const taken = new Set(await withTakenAddress(client, root, missing, basis));
-  const skipped = [...taken].filter((one) => !one.isOptional).map((one): Skipped => ({ ...one, why: "addressTaken" }));
-  const writes = new Set(
-    await withLiveLeases(
-      client,
-      missing.filter((one) => !taken.has(one)),
-      skipped,
-    ),
-  );
+  const existing = await readKey(client, bytesOfText(namespaceKey(root, name)), 0);
+  if (existing !== undefined && isMarkedForDeletion(existing))
+    throw await refusal(
+      `Kubernetes is still deleting the namespace ${name}, and would delete its objects again`,
+      `Repeat this command when it is gone. \`kubectl describe namespace ${name}\` shows what holds it up.`,
+    );
+  const state = await oldStateOf(past, request, existing !== undefined);
+  const { namespace, objects, revision, deletions } = state;
+  const [deletion] = deletions;
+  if (existing !== undefined && deletion !== undefined && !isSameObject(existing, namespace))
+    throw await refusal(
+      `a new namespace ${name} exists, and the undo does not overwrite it`,
+      `To replace it, stop the program that has created it, and delete it. Then repeat this command with \`--revisions ${deletion.deleted}\`, which names the deletion of the old one.`,
+      `To keep it, and add the objects that it lacks, repeat this command with \`--to-revision ${revision}\`.`,
+      ...deletionLines(deletions),
+    );
 
-  const steps = allWaves.flatMap((wave, at) =>
-    // One compare of each transaction is for the namespace.
-    toTransactions(
-      wave.filter((one) => writes.has(one)),
-      Math.max(1, txnOpsMax - 1),
-      batchBytesMax,
-    ).map((keys, part) => ({
-      keys,
-      rule: { pauseMs: part === 0 && at > 0 ? wavePauseMs : 0, absentKey: at <= namespaceWave ? key : undefined },
-    })),
-  );
+  const { clusterId, revision: basis } = await readHead(client, undefined, namespace.key);
+  const before = justBefore(root, state.earlier);
+  const withNow = async (wanted: KeyValue) => ({
+    key: wanted.key,
+    wanted,
+    now: await readKey(client, wanted.key, basis),
+  });
+  const old: ObjectChange[] = [];
+  const missing: ObjectChange[] = [];
+  const skipped: Skipped[] = [];
+  const rootOf = rootFinder(client);
+  for await (const one of mapAhead([namespace, ...objects], readsMax, withNow)) {
+    const { key, wanted, now } = one;
+    const change = toObjectChange(root, wanted, now);
+    if (change === undefined) {
+      // Another control plane may have a namespace of this name.
+      if (!now && hasKubernetesFormat(wanted.value) && !(await rootOf(textOfBytes(key))))
+        skipped.push({ ...one, why: "otherRoot" });
+      continue;
+    }
+    old.push(change);
+    // An object outlasts its namespace if someone has removed the finalizer of that namespace.
+    if (!now || (existing ? isMarkedAgain(wanted, now) : isMarkedForDeletion(now))) missing.push(change);
+    else if (change.isOptional === true) continue;
+    else if (isMarkedForDeletion(now)) skipped.push({ ...one, why: "isBeingDeleted" });
+    else if (change.object && !isSameObject(wanted, now)) skipped.push({ ...one, why: "createdAgain" });
+  }
+  let earlierRevision = revision;
+  for (const { kv, revision: begun } of before) {
+    const one = await withNow(kv);
+    if (one.now !== undefined) continue;
+    skipped.push({ ...one, why: "deletedBefore" });
+    earlierRevision = begun - 1;
+  }
+  const isCut = deletion !== undefined && state.searchedMs - (before.at(-1)?.aheadMs ?? 0) < actPauseMs;
+  const doubt = "The history before this deletion is too short to show all that was deleted just before it.";
+
+  const writes = { objects: missing, old, isForced: request.isForced };
+  const plan = await planObjects(client, writes, [], request.txnOpsMax, existing ? undefined : namespace.key);
+  const harm = plan.skipped.find(({ key }) => key === namespace.key);
+  if (harm !== undefined)
+    throw new KeysError(`the namespace ${name} cannot come back`, `${skipLine(harm)}\nNothing was changed.`);
   return {
-    clusterId,
-    basis,
-    transactions: steps.map(({ keys }) => keys),
-    rules: steps.map(({ rule }) => rule),
-    skipped,
-    marked,
-    deletion,
-    kinds: kindsOf([...writes]),
-    warnings: await warningsOf(client, root, [...writes], basis),
+    ...plan,
+    ...{ clusterId, basis, name, revision, deletions, earlierRevision },
+    warnings: isCut ? [...plan.warnings, doubt] : plan.warnings,
+    skipped: [...plan.skipped, ...skipped],
+    kinds: kindsOf(plan.kubernetes?.objects ?? []),
   };
 }

@@ -7,31 +7,19 @@
  * encrypted         | k8s:enc:PROVIDER:…
  * ```
  */
-import { ProtoError, Reader } from "@quorate/api";
-import { textOfBytes } from "@quorate/base";
+import { ProtoError, Reader, Writer } from "@quorate/api";
+import { bytesOfText, concatBytes, textOfBytes } from "@quorate/base";
 import { toBuffer } from "../quoting.ts";
 import { isObjectKey } from "./key-shapes.ts";
 
 /** The way to a field. Each step has its name in JSON, and its number in protobuf. */
 type Path = Readonly<Record<string, number>>;
 
-type Field =
-  | "uid"
-  | "deletionMark"
-  | "owners"
-  | "managers"
-  | "serviceType"
-  | "clusterIps"
-  | "nodePorts"
-  | "healthPort"
-  | "volume"
-  | "parentNamespace"
-  | "parentName";
-
-const paths: Readonly<Record<Field, Path>> = {
+const paths = {
   uid: { metadata: 1, uid: 5 },
   deletionMark: { metadata: 1, deletionTimestamp: 9 },
-  owners: { metadata: 1, ownerReferences: 13, uid: 4 },
+  ownerUids: { metadata: 1, ownerReferences: 13, uid: 4 },
+  ownerNames: { metadata: 1, ownerReferences: 13, name: 3 },
   managers: { metadata: 1, managedFields: 17 },
   // Of a Service.
   serviceType: { spec: 2, type: 4 },
@@ -43,7 +31,17 @@ const paths: Readonly<Record<Field, Path>> = {
   // Of an IPAddress.
   parentNamespace: { spec: 2, parentRef: 1, namespace: 3 },
   parentName: { spec: 2, parentRef: 1, name: 4 },
-};
+  // Of a PersistentVolume.
+  claimNamespace: { spec: 2, claimRef: 4, namespace: 2 },
+  claimName: { spec: 2, claimRef: 4, name: 3 },
+  claimUid: { spec: 2, claimRef: 4, uid: 4 },
+  reclaimPolicy: { spec: 2, persistentVolumeReclaimPolicy: 5 },
+  // Of a Secret, a custom resource, its definition, and a RangeAllocation.
+  secretType: { type: 3 },
+  apiVersion: { apiVersion: 0 },
+  versions: { spec: 2, versions: 7, name: 1 },
+  range: { range: 2 },
+} as const;
 
 const protobufStart = "k8s\0";
 const storedMarkPath: Path = { raw: 2, ...paths.deletionMark };
@@ -89,10 +87,8 @@ const textsAt = (node: unknown, path: Path): string[] =>
     .filter((one) => (typeof one === "string" || typeof one === "number") && Boolean(one))
     .map(String);
 
-function secondsOf(manager: unknown): number {
-  const [time] = valuesAt(manager, { time: 4 });
-  return (typeof time === "string" ? Date.parse(time) / 1000 : Number(valuesAt(time, { seconds: 1 })[0])) || 0;
-}
+const secondsOf = (time: unknown): number =>
+  (typeof time === "string" ? Date.parse(time) / 1000 : Number(valuesAt(time, { seconds: 1 })[0])) || 0;
 
 export class StoredObject {
   readonly kind: string;
@@ -110,11 +106,21 @@ export class StoredObject {
 
   /** The program that has changed a field last. The times have whole seconds, and a deletion records none. */
   get lastManager(): string | undefined {
-    const managers = valuesAt(this.#content, paths.managers).sort((a, b) => secondsOf(a) - secondsOf(b));
+    const timeOf = (manager: unknown): number => secondsOf(valuesAt(manager, { time: 4 })[0]);
+    const managers = valuesAt(this.#content, paths.managers).sort((a, b) => timeOf(a) - timeOf(b));
     return textsAt(managers.at(-1), { manager: 1 })[0];
   }
 
-  texts(field: Field): string[] {
+  get markedAtMs(): number | undefined {
+    return 1000 * secondsOf(valuesAt(this.#content, paths.deletionMark)[0]) || undefined;
+  }
+
+  get owners(): { readonly uid: string; readonly name: string | undefined }[] {
+    const names = this.texts("ownerNames");
+    return this.texts("ownerUids").map((uid, at) => ({ uid, name: names[at] }));
+  }
+
+  texts(field: keyof typeof paths): string[] {
     return textsAt(this.#content, paths[field]);
   }
 }
@@ -127,6 +133,14 @@ interface Stored {
 const startsWith = (value: Uint8Array, text: string): boolean => textOfBytes(value.subarray(0, text.length)) === text;
 
 export const isEncryptedObject = (value: Uint8Array): boolean => startsWith(value, "k8s:enc:");
+
+/** Other programs store JSON too, but not these two formats. */
+export const hasKubernetesFormat = (value: Uint8Array): boolean =>
+  isEncryptedObject(value) || startsWith(value, protobufStart);
+
+/** Returns the provider and the name of the key, such as `k8s:enc:aescbc:v1:key1`, or "" for a plain value. */
+export const encryptionOf = (value: Uint8Array): string =>
+  /^k8s:enc(:[^:]*(?=:)){0,3}/.exec(textOfBytes(value.subarray(0, 256)))?.[0] ?? "";
 
 /** Returns undefined for encrypted objects, and for the values of other programs. It keeps a view of the value. */
 export function objectOf({ key, value }: Stored): StoredObject | undefined {
@@ -153,4 +167,31 @@ export function isMarkedForDeletion(stored: Stored): boolean {
   if (startsWith(value, protobufStart))
     return valuesAt(value.subarray(protobufStart.length), storedMarkPath).length > 0;
   return toBuffer(value).includes('"deletionTimestamp"') && objectOf(stored)?.isMarkedForDeletion === true;
+}
+
+/** Returns the key of the Service that an IPAddress belongs to. */
+export function serviceKeyOf(root: string, address: Stored): string {
+  const object = objectOf(address);
+  return `${root}services/specs/${object?.texts("parentNamespace")[0]}/${object?.texts("parentName")[0]}`;
+}
+
+const protobufAt = ({ value }: Stored, path: Path): Uint8Array | undefined =>
+  valuesAt(value.subarray(protobufStart.length), path)[0] as Uint8Array | undefined;
+
+/** Returns the bitmap of a RangeAllocation in protobuf, which is one big-endian number. */
+export const bitmapOf = (stored: Stored): bigint =>
+  BigInt(`0x0${protobufAt(stored, { raw: 2, data: 3 })?.toHex() ?? ""}`);
+
+function messageOf(...fields: (Uint8Array | undefined)[]): Uint8Array {
+  const writer = new Writer();
+  for (let number = fields.length; number > 0; number--)
+    writer.bytesField(number * 8 + wireType.lengthDelimited, fields[number - 1]);
+  return writer.finish();
+}
+
+export function withBitmap(stored: Stored, bitmap: bigint): Uint8Array {
+  const hex = bitmap.toString(16);
+  const [metadata, range] = [1, 2].map((field) => protobufAt(stored, { raw: 2, field }));
+  const raw = messageOf(metadata, range, Uint8Array.fromHex(hex.length % 2 === 0 ? hex : `0${hex}`));
+  return concatBytes([bytesOfText(protobufStart), messageOf(protobufAt(stored, { typeMeta: 1 }), raw)]);
 }

@@ -8,86 +8,133 @@
 import type { KeyValue } from "@quorate/api";
 import { bytesOfText, textOfBytes } from "@quorate/base";
 import { KeysError } from "../errors.ts";
-import { copyOfVersion, type KeyPast, type PastVersion } from "../past.ts";
-import { rangeOfPrefix } from "../ranges.ts";
-import { accountKey, type NamespaceKey, namespaceKey, parseObjectKey } from "./key-shapes.ts";
-import { isEncryptedObject, isMarkedForDeletion, objectOf } from "./objects.ts";
+import { copyOfVersion, type KeyPast, type PastVersion, versionAt } from "../past.ts";
+import { joinRanges, rangeOfPrefix, type RequestRange } from "../ranges.ts";
+import { type NamespaceKey, namespaceKey, parseObjectKey } from "./key-shapes.ts";
+import { isEncryptedObject, isMarkedForDeletion, objectOf, serviceKeyOf } from "./objects.ts";
 
 export interface NamespaceRemoval {
   /** The last value of the namespace without a mark. */
   readonly namespace: KeyValue;
   /** The revision of the mark. */
   readonly marked: number;
+  /** The time in the mark, unless it is encrypted. */
+  readonly markedAtMs: number | undefined;
 }
 
-/** Returns the version of a key at a revision. */
-async function versionAt(past: KeyPast, key: Uint8Array, revision: number): Promise<KeyValue | undefined> {
-  let found: KeyValue | undefined;
-  await past.replay({ ranges: [{ key }], first: revision + 1, last: revision }, ({ type, kv }) => {
-    found = type === "put" ? copyOfVersion(kv) : undefined;
-  });
-  return found;
-}
+/** The mark adds a time and a longer phase, and encryption may pad that. */
+const markBytesMax = 48;
+/** The first status that the namespace controller writes has five conditions, which add more than this. */
+const conditionsBytesMin = 900;
 
 /**
- * An encrypted namespace shows no mark. But each namespace has the service account `default`, which the controller
- * deletes in its first round. It writes to the namespace only after that round, so the last write before is the mark.
+ * An encrypted namespace shows only its size. It grows a little with the mark, and then by the conditions. Any other
+ * sequence leaves the mark unknown, and so does a namespace that is large enough to have conditions before that step.
  */
-async function encryptedMark(past: KeyPast, named: NamespaceKey, last: KeyValue, deleted: number): Promise<number> {
-  const account = await past.lastDeletionOf(bytesOfText(accountKey(named)), deleted);
-  const mark = account && (await versionAt(past, last.key, account.kv.modRevision));
-  if (mark?.createRevision === last.createRevision && mark.version > 1) return mark.modRevision;
-  throw new KeysError(
-    `the namespace ${named.name} is encrypted, and the start of its deletion cannot be found`,
-    "Nothing was changed. Use --to-time with --deleted-only, and a --prefix for each resource of the namespace.",
-  );
+async function encryptedRemoval(past: KeyPast, last: KeyValue): Promise<NamespaceRemoval | undefined> {
+  const before = async (kv?: KeyValue): Promise<KeyValue | undefined> =>
+    kv && kv.version > 1 ? await versionAt(past, kv.key, kv.modRevision - 1) : undefined;
+  let [status, mark] = [last, await before(last)];
+  while (mark && status.value.length - mark.value.length < conditionsBytesMin)
+    [status, mark] = [mark, await before(mark)];
+  const namespace = await before(mark);
+  if (!mark || !namespace || (mark.version > 2 && mark.value.length >= conditionsBytesMin)) return undefined;
+  const growth = mark.value.length - namespace.value.length;
+  return growth >= 0 && growth <= markBytesMax
+    ? { namespace, marked: mark.modRevision, markedAtMs: undefined }
+    : undefined;
 }
 
-/** @param deleted the revision at which the key of the namespace was deleted. @throws KeysError */
-export async function removalOf(past: KeyPast, named: NamespaceKey, deleted: number): Promise<NamespaceRemoval> {
-  const key = bytesOfText(namespaceKey(named.root, named.name));
-  for (let marked = deleted; ;) {
-    const namespace = await versionAt(past, key, marked - 1);
-    if (namespace === undefined)
-      throw new KeysError(`no version of the namespace ${named.name} lacks the deletion mark`);
-    if (isMarkedForDeletion(namespace)) marked = namespace.modRevision;
-    else if (marked === deleted && isEncryptedObject(namespace.value))
-      marked = await encryptedMark(past, named, namespace, deleted);
-    else return { namespace, marked };
-  }
-}
-
-/** Returns the objects with their last values before the mark, and the IPAddress objects of their Services. */
-export async function removedObjects(
+/** Returns undefined if the mark cannot be found for sure. @param deleted the revision that has deleted the key. */
+export async function removalOf(
   past: KeyPast,
-  { root, name }: NamespaceKey,
-  marked: number,
+  named: NamespaceKey,
   deleted: number,
-): Promise<KeyValue[]> {
-  const wants = (key: Uint8Array): boolean => {
-    const { resource, namespace } = parseObjectKey(root, textOfBytes(key)) ?? {};
-    return namespace === name || resource === "ipaddresses";
+): Promise<NamespaceRemoval | undefined> {
+  const key = bytesOfText(namespaceKey(named.root, named.name));
+  let namespace = await versionAt(past, key, deleted - 1);
+  if (namespace && isEncryptedObject(namespace.value)) return await encryptedRemoval(past, namespace);
+  const markedAtMs = namespace && objectOf(namespace)?.markedAtMs;
+  let marked = deleted;
+  for (; namespace && isMarkedForDeletion(namespace); namespace = await versionAt(past, key, marked - 1))
+    marked = namespace.modRevision;
+  return namespace && { namespace, marked, markedAtMs };
+}
+
+export interface EarlierDeletion {
+  /** The last value without a mark. */
+  readonly kv: KeyValue;
+  readonly revision: number;
+  /** How long before the mark of the namespace it began. */
+  readonly aheadMs: number;
+}
+
+export interface ObjectSearch extends NamespaceKey {
+  /** Where other programs may have objects of the namespace. */
+  readonly readable: readonly RequestRange[];
+  /** Deletions from this revision on count as earlier ones. */
+  readonly first: number;
+  /** The wanted state is that before this revision. */
+  readonly marked: number;
+  /** With `marked - 1`, the search returns exactly that state, also its marked objects. */
+  readonly deleted: number;
+}
+
+/** Revisions have no time, except in a backup. But an API server renews its key in `masterleases` this often. */
+const renewalMs = 10_000;
+
+export interface FoundObjects {
+  /** They include the IPAddress objects of their Services, and keys outside the root that name the namespace. */
+  readonly objects: readonly KeyValue[];
+  readonly earlier: readonly EarlierDeletion[];
+  /** How long before the mark the search began. */
+  readonly searchedMs: number;
+}
+
+export async function findObjects(
+  past: KeyPast,
+  { root, name, readable, first, marked, deleted }: ObjectSearch,
+): Promise<FoundObjects> {
+  const wants = (bytes: Uint8Array): boolean => {
+    const key = textOfBytes(bytes);
+    if (!key.startsWith(root)) return key.split("/").at(-2) === name;
+    const { resource, namespace } = parseObjectKey(root, key) ?? {};
+    return namespace === name || resource === "ipaddresses" || resource === "masterleases";
   };
   const objects = new Map<string, KeyValue>();
-  const visit = ({ type, kv }: PastVersion): void => {
+  const earlier = new Map<string, { kv: KeyValue; revision: number; atMs: number }>();
+  const clock = { key: "", nowMs: 0 };
+  // Nothing precedes the first write of a store.
+  let startMs = first > 2 ? undefined : -Infinity;
+  const visit = ({ type, kv, atMs }: PastVersion): void => {
     const key = textOfBytes(kv.key);
-    if (kv.modRevision >= marked) {
-      if (type === "put" && kv.version === 1 && !objects.has(key)) objects.set(key, copyOfVersion(kv));
-    } else if (type === "delete" || isMarkedForDeletion(kv)) objects.delete(key);
-    else objects.set(key, copyOfVersion(kv));
+    const revision = kv.modRevision;
+    const isRenewal = key.startsWith(`${root}masterleases/`);
+    if (revision >= marked) {
+      if (type === "put" && kv.version === 1 && !isRenewal && !objects.has(key)) objects.set(key, copyOfVersion(kv));
+      return;
+    }
+    const ticks = isRenewal && revision >= first && key === (clock.key ||= key);
+    clock.nowMs = atMs ?? clock.nowMs + (ticks ? renewalMs : 0);
+    if (revision >= first) startMs ??= clock.nowMs;
+    const last = objects.get(key);
+    if (type === "put" && !isRenewal && (deleted < marked || !isMarkedForDeletion(kv))) {
+      objects.set(key, copyOfVersion(kv));
+      earlier.delete(key);
+    } else if (objects.delete(key) && last && revision >= first)
+      earlier.set(key, { kv: last, revision, atMs: clock.nowMs });
   };
-  if (!(await past.replay({ ranges: [rangeOfPrefix(bytesOfText(root))], first: marked, last: deleted, wants }, visit)))
+  const ranges = joinRanges([rangeOfPrefix(bytesOfText(root)), ...readable]);
+  if (!(await past.replay({ ranges, first, last: deleted, wants }, visit)))
     throw new KeysError(
-      `some changes between the revisions ${marked} and ${deleted} are unknown, so objects could be missing`,
-      `Nothing was changed. \`--to-revision ${marked - 1} --deleted-only\` brings back the keys below each --prefix that you name.`,
+      `some changes between the revisions ${first} and ${deleted} are unknown, so objects could be missing`,
+      `Nothing was changed. With \`--to-revision ${marked - 1}\`, the command brings back the objects of that revision.`,
     );
   const isOwn = (key: string, kv: KeyValue): boolean =>
     parseObjectKey(root, key)?.resource !== "ipaddresses" || objects.has(serviceKeyOf(root, kv));
-  return [...objects].filter(([key, kv]) => isOwn(key, kv)).map(([, kv]) => kv);
-}
-
-/** Returns the key of the Service that an IPAddress belongs to. */
-export function serviceKeyOf(root: string, address: KeyValue): string {
-  const object = objectOf(address);
-  return `${root}services/specs/${object?.texts("parentNamespace")[0]}/${object?.texts("parentName")[0]}`;
+  return {
+    objects: [...objects].filter(([key, kv]) => isOwn(key, kv)).map(([, kv]) => kv),
+    earlier: [...earlier.values()].map(({ kv, revision, atMs }) => ({ kv, revision, aheadMs: clock.nowMs - atMs })),
+    searchedMs: clock.nowMs - (startMs ?? clock.nowMs),
+  };
 }

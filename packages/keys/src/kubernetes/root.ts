@@ -1,7 +1,8 @@
 /** Finds the `--etcd-prefix` of an API server from the keys that it has stored. */
 import { bytesOfText, textOfBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
-import { againAfterCompaction, rangeOfPrefix, readHead, readKeyNames } from "../ranges.ts";
+import { againAfterCompaction, rangeOfPrefix, readHead, readKey, readKeyNames } from "../ranges.ts";
+import { unlessDenied } from "../readable-ranges.ts";
 import { defaultRoot, namespaceKey, namespaceOfKey, parseObjectKey, RootFinder, rootOfPrefix } from "./key-shapes.ts";
 
 /** @param prefix the root, or a prefix of it. It may be empty. @throws KeysError */
@@ -16,6 +17,24 @@ export async function findRoot(client: Client, prefix: string): Promise<string> 
     for await (const key of readKeyNames(client, range, revision)) finder.add(textOfBytes(key));
     return finder.root() ?? named;
   });
+}
+
+/** Returns a function that finds the control plane of a key. @param returning keys that count as stored. */
+export function rootFinder(
+  client: Client,
+  returning?: ReadonlySet<string>,
+): (key: string) => Promise<string | undefined> {
+  const probes = new Map<string, Promise<unknown>>();
+  const probe = async (key: string): Promise<unknown> =>
+    returning?.has(key) === true || (await readKey(client, bytesOfText(key), 0).catch(unlessDenied));
+  return async (key) => {
+    for (const { index } of key.matchAll(/\//g)) {
+      const root = key.slice(0, index + 1);
+      if (parseObjectKey(root, key) && (await probes.getOrInsertComputed(namespaceKey(root, "default"), probe)))
+        return root;
+    }
+    return undefined;
+  };
 }
 
 /** Groups the keys of a store by their namespace. It must see all keys before it names a group. */

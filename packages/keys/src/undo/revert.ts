@@ -2,15 +2,16 @@
 import type { KeyValue } from "@quorate/api";
 import { compareBytes, mapAhead, textOfBytes } from "@quorate/base";
 import type { Client, WatchEvent } from "@quorate/client";
+import type { UndoPlan } from "../kubernetes/object-plan.ts";
 import type { KeyPast } from "../past.ts";
-import { isSame, type KeyDifference, type KeyPlan } from "../plan.ts";
+import { isSame } from "../plan.ts";
 import { rangesAround, readKey, readRanges, type RequestRange } from "../ranges.ts";
 import type { ScanCost } from "../scan-cost.ts";
 import { searchRange, shortBatchRule } from "../search.ts";
 import { changesByReads, changesByReplay, changesByWatch, isSameVersion, type NetChange } from "./net-changes.ts";
 import { spanWith, type UndoSpan } from "./revision-spans.ts";
 import { sparingLeases, type UndoDecision } from "./selection.ts";
-import { headOfUndo, toUndoPlan, type UndoScope } from "./undo.ts";
+import { headOfUndo, type Judged, toUndoPlan, type UndoScope } from "./undo.ts";
 
 export interface RevertRequest extends UndoScope {
   readonly spans: readonly UndoSpan[];
@@ -19,7 +20,7 @@ export interface RevertRequest extends UndoScope {
   readonly silenceMs: number;
 }
 
-export interface RevertPlan extends KeyPlan {
+export interface RevertPlan extends UndoPlan {
   /** A sentence for the user about what could not be checked. */
   readonly doubt: string | undefined;
 }
@@ -39,11 +40,12 @@ function judgeRevert({ before, after, now, isInterleaved }: Compared): UndoDecis
   return sparingLeases(now, isInterleaved || !isSameVersion(after, now) ? "changedAgain" : "undo");
 }
 
-const toJudged = (one: Compared, isDeletedAgain: boolean): KeyDifference & { readonly why: UndoDecision } => ({
+const toJudged = (one: Compared, isDeletedAgain: boolean): Judged => ({
   key: one.key,
   wanted: one.before,
   now: one.now,
   why: isDeletedAgain ? "changedAgain" : judgeRevert(one),
+  isDeletedAgain,
 });
 
 const isMissing = (one: Compared): boolean => one.now === undefined && judgeRevert(one) === "undo";
@@ -125,7 +127,7 @@ export async function planRevert(client: Client, request: RevertRequest): Promis
   const judged = changes.map((one) => toJudged(one, again?.found.has(one) === true));
   const reason = again === undefined ? "A search would block the writes of etcd" : "The search did not end";
   const doubt = `${reason}, so it is unknown whether a client has created and deleted the missing keys again since.`;
-  const plan = await toUndoPlan(client, judged, head, request.txnOpsMax);
+  const plan = await toUndoPlan(client, judged, head, { ...request, mayHideMarks: true });
   return { ...plan, doubt: missing.length === 0 || again?.isComplete === true ? undefined : doubt };
 }
 
@@ -135,7 +137,7 @@ export async function planRevertFrom(
   past: KeyPast,
   last: number,
   request: UndoScope & Pick<RevertRequest, "spans">,
-): Promise<KeyPlan> {
+): Promise<UndoPlan> {
   const { ranges, spans } = request;
   const end = spans.at(-1)?.last ?? 1;
   const { changes, writtenAgain } = await changesByReplay(past, ranges, spans, Math.max(end, last));
@@ -144,5 +146,5 @@ export async function planRevertFrom(
   const judged = (await compared(client, ranges, changes, head.revision)).map((one) =>
     toJudged(one, isMissing(one) && writtenAgain.has(textOfBytes(one.key))),
   );
-  return await toUndoPlan(client, judged, head, request.txnOpsMax);
+  return await toUndoPlan(client, judged, head, { ...request, mayHideMarks: true });
 }

@@ -1,13 +1,17 @@
 /** Plans the writes that bring the keys of some ranges back to an earlier state. */
+import { textOfBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { withLiveLeases } from "../apply.ts";
 import { KeysError } from "../errors.ts";
-import { doomAmong } from "../kubernetes/deletions.ts";
+import { isMarkedAgain, isSameObject, type ObjectChange, toObjectChange, uidOf } from "../kubernetes/changes.ts";
+import type { HarmOptions } from "../kubernetes/harms.ts";
+import { planObjects, type UndoPlan } from "../kubernetes/object-plan.ts";
+import { hasKubernetesFormat, isMarkedForDeletion } from "../kubernetes/objects.ts";
+import { rootFinder } from "../kubernetes/root.ts";
 import {
   batchBytesMax,
   type KeyDifference,
   differencesOf,
-  type KeyPlan,
   type Skipped,
   type SortedKeys,
   toTransactions,
@@ -16,7 +20,7 @@ import {
 import { type ClusterHead, type RequestRange, readHead, readRanges } from "../ranges.ts";
 import { select, type Selection, type UndoDecision } from "./selection.ts";
 
-export interface UndoScope {
+export interface UndoScope extends Pick<HarmOptions, "isForced"> {
   /** In order, and without overlaps. */
   readonly ranges: readonly RequestRange[];
   /** `basis` of a plan that the user has seen. Default: the current revision. */
@@ -38,31 +42,73 @@ export async function headOfUndo(client: Client, { ranges, basis }: UndoScope, n
   return { ...head, revision };
 }
 
+export interface Judged extends KeyDifference {
+  readonly why: UndoDecision;
+  /** The key has been created and deleted again since the deletion that is to be taken back. */
+  readonly isDeletedAgain?: boolean;
+}
+
+/** Returns a function that recognizes an object of Kubernetes. Other programs store such JSON too, outside a control plane. */
+function objectFinder(client: Client, judged: readonly Judged[]): (one: Judged) => Promise<ObjectChange | undefined> {
+  const rootOf = rootFinder(client, new Set(judged.flatMap(({ key, wanted }) => (wanted ? textOfBytes(key) : []))));
+  return async ({ key, wanted, now }) => {
+    if (wanted === undefined) return undefined;
+    const isSure = hasKubernetesFormat(wanted.value);
+    if (!isSure && uidOf(wanted) === undefined) return undefined;
+    const text = textOfBytes(key);
+    const root = (await rootOf(text)) ?? (isSure ? /^\/?[^/]+\//.exec(text)?.[0] : undefined);
+    return root === undefined ? undefined : toObjectChange(root, wanted, now);
+  };
+}
+
+/** A second undo brings an object back that Kubernetes has deleted after the first one. */
+function decideForObject(
+  { resource, wanted, now, isOptional }: ObjectChange,
+  { why, isDeletedAgain }: Judged,
+): UndoDecision {
+  if (now === undefined) return isDeletedAgain === true ? "undo" : why;
+  // An old bitmap would free the addresses of current Services.
+  if (resource === "ranges") return "leave";
+  if (why === "undo" || isMarkedAgain(wanted, now)) return "undo";
+  if (isMarkedForDeletion(now) && !isMarkedForDeletion(wanted)) return isOptional ? "leave" : "isBeingDeleted";
+  // Controllers write to an object as soon as it is back, or put a substitute in its place.
+  const isBack = now.createRevision !== wanted.createRevision && (isOptional === true || isSameObject(wanted, now));
+  return isBack ? "leave" : why;
+}
+
 export async function toUndoPlan(
   client: Client,
-  judged: readonly (KeyDifference & { readonly why: UndoDecision })[],
+  judged: readonly Judged[],
   { clusterId, revision: basis }: ClusterHead,
-  txnOpsMax: number = txnOpsDefault,
-): Promise<KeyPlan> {
-  const selected: KeyDifference[] = [];
+  { txnOpsMax = txnOpsDefault, ...options }: Pick<UndoScope, "txnOpsMax"> & HarmOptions,
+): Promise<UndoPlan> {
+  const others: KeyDifference[] = [];
+  const objects: ObjectChange[] = [];
   const skipped: Skipped[] = [];
-  const doomOf = doomAmong(judged.flatMap(({ wanted }) => wanted ?? []));
-  for (const { why: decision, ...difference } of judged) {
-    const why = (decision === "undo" && difference.wanted && doomOf(difference.wanted)) || decision;
-    if (why === "undo") selected.push(difference);
+  const toObject = objectFinder(client, judged);
+  for (const one of judged) {
+    const object = await toObject(one);
+    const difference = { key: one.key, wanted: one.wanted, now: one.now };
+    const why = object ? decideForObject(object, one) : one.why;
+    if (why === "undo" && object) objects.push(object);
+    else if (why === "undo") others.push(difference);
     else if (why !== "leave") skipped.push({ ...difference, why });
   }
-  const writes = await withLiveLeases(client, selected, skipped);
+  if (objects.length > 0) {
+    const plan = await planObjects(client, { ...options, objects, old: objects }, others, txnOpsMax);
+    return { ...plan, clusterId, basis, skipped: [...skipped, ...plan.skipped] };
+  }
+  const writes = await withLiveLeases(client, others, skipped);
   // The members may have a lower request limit than the default.
-  return { clusterId, basis, transactions: toTransactions(writes, txnOpsMax, batchBytesMax), skipped };
+  return { clusterId, basis, transactions: toTransactions(writes, txnOpsMax, batchBytesMax), skipped, warnings: [] };
 }
 
 /** Only reads. @throws the errors of the client, such as `compacted`. */
-export async function planUndo(client: Client, request: UndoRequest): Promise<KeyPlan> {
+export async function planUndo(client: Client, request: UndoRequest): Promise<UndoPlan> {
   const { ranges, past } = request;
   const head = await headOfUndo(client, request, typeof past === "number" ? past : 0);
   const pastKeys = typeof past === "number" ? readRanges(client, ranges, past) : past;
   const differences = await differencesOf(pastKeys, readRanges(client, ranges, head.revision));
   const judged = differences.map((one) => ({ ...one, why: select(one, request) }));
-  return await toUndoPlan(client, judged, head, request.txnOpsMax);
+  return await toUndoPlan(client, judged, head, request);
 }

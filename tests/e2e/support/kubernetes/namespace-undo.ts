@@ -2,29 +2,13 @@
 import { expect } from "vitest";
 import { waitFor } from "../../../support/index.ts";
 import { blocksOf } from "../machines.ts";
+import { apply, definitionOf, object, podsOf } from "./manifests.ts";
 
 /** Runs commands in a shell that has kubectl and quoratectl, and returns their stdout. Each must succeed. */
 type Shell = (commands: string) => Promise<string>;
 
 const patient = { timeoutMs: 180_000, intervalMs: 1000 };
-const object = (apiVersion: string, kind: string, name: string, fields = {}, metadata = {}) => ({
-  ...{ apiVersion, kind, metadata: { name, ...metadata } },
-  ...fields,
-});
-const apply = (flags: string, ...items: object[]): string =>
-  `echo '${JSON.stringify({ apiVersion: "v1", kind: "List", items })}' | kubectl create --validate=false ${flags} -f -`;
-
-function podsOf(app: string): object {
-  const spec = { containers: [{ name: app, image: "none" }], schedulingGates: [{ name: "never" }] };
-  return { replicas: 2, selector: { matchLabels: { app } }, template: { metadata: { labels: { app } }, spec } };
-}
-
-const widgets = object("apiextensions.k8s.io/v1", "CustomResourceDefinition", "widgets.example.com", {
-  spec: {
-    ...{ group: "example.com", scope: "Namespaced", names: { plural: "widgets", kind: "Widget" } },
-    versions: [{ name: "v1", served: true, storage: true, schema: { openAPIV3Schema: { type: "object" } } }],
-  },
-});
+const widgets = definitionOf("widgets", "Widget", ["v1"]);
 const claim = {
   metadata: { name: "data" },
   spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
@@ -85,7 +69,11 @@ export async function expectNamespaceUndone(
     /:\n +the namespace shop .*\n +--namespace shop\n/,
   );
   const [undo] = blocksOf("reference/backup.md", "After kubectl delete namespace");
-  const output = await run(`${undo.trim().replace(/ --from \S+/, from)} --yes`);
+  const output = await run(`${undo.trim().replace(/ --from \S+/, from)} --yes || echo exit $?`);
+  expect(output.match(/^(skip|gone|exit) .*/gm)).toEqual([
+    expect.stringContaining('configmaps/shop/map-0": it was deleted just before its namespace'),
+    "exit 7",
+  ]);
   expect(output).toMatch(/^ConfigMap +151\n.*^Deployment +1\n.*^Pod +3\n.*^Widget +1\n/ms);
   await expect.poll(objects, { timeout: patient.timeoutMs, interval: 1000 }).toBe(before);
   // When this has ended, the controllers have had their turn to delete or create something.
