@@ -21,6 +21,7 @@ const timeout = 600_000;
 const scope = new Scope();
 let nodes: Host[];
 let plane: ControlPlane;
+let etcdImages: unknown[];
 
 const run = (node: Host, block: string) => shellAt(node, credentials + block);
 const eventually = (node: Host, block: string) => eventuallyAt(node, credentials + block);
@@ -29,6 +30,7 @@ const programs = () => nodes.map((node) => memberOf(node)?.command);
 const kubectlAt = (node: Host) => `kubectl --server https://${node.address}:6443 --request-timeout=10s`;
 const takeFaults = () => nodes.flatMap((node) => plane.podsOf(node).faults.splice(0));
 const fileOf = (node: Host, path: string) => readFileSync(join(node.kubernetesDir, path), "utf8");
+const images = () => nodes.map((node) => /image: .*/.exec(fileOf(node, "manifests/etcd.yaml"))?.[0]);
 
 /** Returns the members, each as its name and its role. */
 async function members(): Promise<string[]> {
@@ -96,6 +98,7 @@ describe.skipIf(!canRunKubernetes)("the guide for kubeadm's default layout", { t
 
   test("no API call and no probe fails while Quorate replaces kubeadm's etcd on each node", async () => {
     expect(programs()).toEqual(["etcd", "etcd", "etcd"]);
+    etcdImages = images();
     await expectControllersToWork("first");
     await run(nodes[0], prepare);
     for (const node of nodes) await run(node, writePatch);
@@ -218,5 +221,6 @@ describe.skipIf(!canRunKubernetes)("the guide for kubeadm's default layout", { t
   test("no API call and no probe fails while etcd replaces Quorate on each node", async () => {
     expect(programs()).toEqual(["quorate", "quorate", "quorate"]);
     await swapUnderLoad(toEtcd, "etcd");
+    expect(images()).toEqual(etcdImages);
   });
 });
