@@ -51,7 +51,6 @@ describe.skipIf(!canRunKubernetes)("Kubernetes on etcd", { timeout: 900_000 }, (
       expect(await run(`${undo} --yes`)).toContain("Nothing to undo");
     };
     await deleteShop();
-    console.log(await run("quoratectl history /k8s/prod/namespaces/shop"));
     await expectBack("");
     await eventually("kubectl get ipaddresses | grep shop/web");
 

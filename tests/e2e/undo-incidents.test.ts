@@ -1,12 +1,14 @@
 /** Incidents around a deletion in Kubernetes, with the real API server and controllers. Each test follows the printed advice. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { realBinary, Scope } from "../support/index.ts";
+import { pause, realBinary, Scope } from "../support/index.ts";
 import { startEncryptingPlane } from "./support/kubernetes/encrypting-plane.ts";
 import { canRunKubernetes } from "./support/kubernetes/hosts.ts";
 import { apply, definitionOf, object, podsOf } from "./support/kubernetes/manifests.ts";
 
 const scope = new Scope();
 const backup = "--from /var/backups/quorate";
+/** The garbage collector looks for new and deleted kinds every 30 s. */
+const discoveryMs = 35_000;
 let plane;
 const run = (commands) => plane.run(commands);
 const undo = (words) => plane.attempt(`quoratectl undo ${words} --yes`);
@@ -72,6 +74,10 @@ describe.skipIf(!canRunKubernetes)("an undo in Kubernetes", { timeout: 300_000 }
   test("the Deployments of a deleted CustomResourceDefinition return with --revisions, and stay", async () => {
     await createNamespace("apps");
     await define("apps", "App", "v1");
+    // This orphan goes when the garbage collector knows the kind.
+    const ownerReferences = [{ apiVersion: "example.com/v1", kind: "App", name: "none", uid: "none" }];
+    await run(`${apply("-n apps", object("v1", "ConfigMap", "orphan", {}, { ownerReferences }))}
+      kubectl -n apps wait --for=delete configmap/orphan --timeout=100s`);
     const names = Array.from({ length: 10 }, (_, at) => `app-${at}`);
     await run(apply("-n apps", ...names.map((name) => object("example.com/v1", "App", name))));
     const deployments = [];
@@ -92,9 +98,12 @@ describe.skipIf(!canRunKubernetes)("an undo in Kubernetes", { timeout: 300_000 }
     const first = (await revision()) + 1;
     await run("kubectl delete crd apps.example.com");
     await hasPods(0);
+    await pause(discoveryMs);
     const prefixes = ["apiextensions.k8s.io", "example.com", "deployments", "replicasets", "pods"];
     const words = `${prefixes.map((one) => `--prefix /k8s/prod/${one}/`).join(" ")} --revisions ${first}-${await revision()}`;
     expect(await undo(words)).toMatch(/\nNow restart kube-controller-manager[^]*exit 0$/);
+    await pause(discoveryMs);
+    expect(await uids("-n apps apps,deployments")).toBe(before);
     await plane.restart("kube-controller-manager");
     await run("kubectl create namespace later; kubectl delete namespace later --timeout=100s");
     expect(await uids("-n apps apps,deployments")).toBe(before);

@@ -102,11 +102,11 @@ test(
 );
 
 test.each([
-  ["the mark is followed by several statuses", [300, 340, 355, 1500, 1490, 1520], 340],
-  ["a large namespace was never changed", [2000, 2015, 3200], 2000],
-  ["a large namespace was changed", [2000, 2040, 2055, 3200], undefined],
-  ["a status grows much", [300, 315, 1500, 1510, 2600], undefined],
-  ["a finalizer is removed after the mark", [300, 315, 290, 1500], undefined],
+  ["the mark is followed by several statuses", [300, 340, 355, 1760, 1750, 1780], 340],
+  ["a large namespace was never changed", [2000, 2015, 3420], 2000],
+  ["a large namespace was changed", [2000, 2040, 2055, 3460], undefined],
+  ["a status grows much", [300, 315, 1720, 1730, 3000], undefined],
+  ["a finalizer is removed after the mark", [300, 315, 290, 1700], undefined],
   ["no controller has written a status", [300, 315], undefined],
 ])("undo --namespace finds an encrypted mark for sure or asks for a time if %s", (_, sizes, wanted) =>
   withMember(async ({ net }) => {

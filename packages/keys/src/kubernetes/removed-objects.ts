@@ -24,8 +24,8 @@ export interface NamespaceRemoval {
 
 /** The mark adds a time and a longer phase, and encryption may pad that. */
 const markBytesMax = 48;
-/** The first status that the namespace controller writes has five conditions, which add more than this. */
-const conditionsBytesMin = 900;
+/** The first status that the namespace controller writes has five conditions, which add about 1,400 bytes. */
+const conditionsBytesMin = 1200;
 
 /**
  * An encrypted namespace shows only its size. It grows a little with the mark, and then by the conditions. Any other
