@@ -32,6 +32,7 @@ export interface Skipped extends KeyDifference {
     | "noDefinition"
     | "unknownVersion"
     | "dropsVersion"
+    | "unchecked"
     | "replaced"
     | "deletedBefore"
     | "otherRoot"

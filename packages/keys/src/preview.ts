@@ -36,6 +36,7 @@ export function skipLine({ key, wanted, now, why }: Skipped): string {
     noDefinition: "its CustomResourceDefinition is gone",
     unknownVersion: "its CustomResourceDefinition has dropped its version, so the API server could not decode it",
     dropsVersion: "it lacks the version of current objects, so the API server could not decode them",
+    unchecked: "encryption hides whether it fits its definition or the other Services, which have changed since",
     replaced: "its controller has made a new one",
     deletedBefore: "it was deleted just before its namespace",
     otherRoot: "it lies outside the prefix of the API server",

@@ -11,6 +11,7 @@ const steps: Partial<Record<Skipped["why"], string>> = {
   addressTaken: "Give the other Service another address and repeat this command, or create this one from its manifest.",
   unknownKey:
     "Make sure that the EncryptionConfiguration of each API server has that key, or `identity` for no encryption. Then repeat this command with --force.",
+  unchecked: "If no version was dropped, and no Service has taken an old address, repeat this command with --force.",
   noDefinition: definition,
   unknownVersion: definition,
   deletedAgain:

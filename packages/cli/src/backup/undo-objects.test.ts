@@ -39,6 +39,20 @@ test.each(forms)("undo %s skips undecodable objects and a taken address, and a s
   }),
 );
 
+test.each(forms)("undo %s skips an encrypted Service or custom resource only if it may not fit any more", (_, formOf) =>
+  atPlane(async ({ ctl, putRaw, define, deleteShop }) => {
+    const keys = ["example.com/widgets/shop/w", "services/specs/shop/web"];
+    for (const key of [...keys, "services/specs/default/old"]) await putRaw(key, "k8s:enc:aescbc:v1:key:\0");
+    const undo = `undo ${formOf(await deleteShop())}`;
+    const skipped = async () => named((await ctl(undo, 1, { readLine: async () => "n" })).out).sort();
+    expect(await skipped()).toEqual([]);
+    await putRaw("services/specs/default/new", "k8s:enc:aescbc:v1:key:\0");
+    await define("v1", "v2");
+    expect(await skipped()).toEqual(keys);
+    await ctl(`${undo} --force --yes`);
+  }),
+);
+
 test.each(forms)("undo %s fails for objects that do not stay, and a second run returns them", (_, formOf) =>
   atPlane(async ({ client, ctl, put, del, state, deleteShop }) => {
     const before = await state();

@@ -95,7 +95,13 @@ async function planOf(c: Context, client: Client, from: string | undefined): Pro
     printRebuilt(c.io, request, found);
     if ((lostAfter ?? 0) > found.revision) throw badArgs(`--lost-after is above revision ${found.revision}`);
     const planWith = (deletedSince: Selection["deletedSince"], basis?: number): Promise<UndoPlan> =>
-      planUndo(client, { ...settings, basis, deletedSince, isInBackup: found.isInBackup, past: found.keys.values() });
+      planUndo(client, {
+        ...settings,
+        basis,
+        deletedSince,
+        isInBackup: found.isInBackup,
+        past: { revision: found.revision, keys: found.keys.values() },
+      });
     // Plan first without a search for deletions. This draft shows which keys need the search.
     const draft = await planWith({ keys: new Set(), isComplete: false });
     const missing = draft.skipped.filter(({ why }) => why === "mayBeDeleted").map(({ key }) => key);

@@ -15,6 +15,8 @@ import { definitions, namespaceKey, parseObjectKey } from "./key-shapes.ts";
 import { encryptionOf, isMarkedForDeletion, objectOf, serviceKeyOf, type StoredObject } from "./objects.ts";
 
 export interface HarmOptions {
+  /** The revision of the old state, at which its objects did no harm. */
+  readonly oldRevision: number;
   /** The operator overrules the checks that rest on an inference. */
   readonly isForced?: boolean | undefined;
   /** The old values are the last ones before some revisions, and not those of a time that the operator has chosen. */
@@ -51,7 +53,11 @@ export function isKeyInUse(
 const versionOf = (object: StoredObject): string[] =>
   object.texts("apiVersion").map((text) => text.split("/")[1] ?? "");
 
-async function definitionHarm(around: Surroundings, { root, resource, name, object }: ObjectChange): Promise<Harm> {
+async function definitionHarm(
+  around: Surroundings,
+  { root, resource, name, object }: ObjectChange,
+  oldRevision: number,
+): Promise<Harm> {
   if (resource === definitions && object !== undefined) {
     const stored = await around.untouched(root + name.replace(/^([^.]*)\.(.*)$/, "$2/$1"), versionOf);
     return stored.isSubsetOf(new Set(object.texts("versions"))) ? undefined : "dropsVersion";
@@ -61,8 +67,18 @@ async function definitionHarm(around: Surroundings, { root, resource, name, obje
   const definition = await around.afterWrites(`${root}${definitions}/${plural}.${group}`);
   if (definition === undefined || isMarkedForDeletion(definition)) return "noDefinition";
   const versions = objectOf(definition)?.texts("versions");
-  return object && versionOf(object).some((one) => versions?.includes(one) === false) ? "unknownVersion" : undefined;
+  if (object === undefined || versions === undefined)
+    return definition.modRevision > oldRevision ? "unchecked" : undefined;
+  return versionOf(object).some((one) => !versions.includes(one)) ? "unknownVersion" : undefined;
 }
+
+/** Encrypted Services hide their addresses. But only one that was written since can have taken an old address. */
+const hasNewerService = (around: Surroundings, folder: string, oldRevision: number): Promise<boolean> =>
+  around.once(`newer ${folder}`, async () => {
+    for await (const { key, modRevision } of around.current(folder))
+      if (modRevision > oldRevision && !around.writes.has(textOfBytes(key))) return true;
+    return false;
+  });
 
 /** An owner names its kind, but not its folder. So this looks at each cluster-wide object of that name. */
 async function hasLostItsOwners(around: Surroundings, { root, object }: ObjectChange): Promise<boolean> {
@@ -101,7 +117,9 @@ async function harmOf(
   if (options.mayHideMarks === true && !object && !now && markedFirst.includes(resource)) return "mayBeMarked";
   if ((await isKeyInUse(around, change)) === false) return "unknownKey";
   if (resource === "namespaces" && (await hasLostItsOwners(around, change))) return "ownerGone";
-  return await definitionHarm(around, change);
+  if (resource === "services/specs" && !object && (await hasNewerService(around, root + resource, options.oldRevision)))
+    return "unchecked";
+  return await definitionHarm(around, change, options.oldRevision);
 }
 
 /** The verdict on an object depends only on those with a lower rank. */

@@ -139,7 +139,7 @@ export async function planNamespaceUndo(
   const isCut = deletion !== undefined && state.searchedMs - (before.at(-1)?.aheadMs ?? 0) < actPauseMs;
   const doubt = "The history before this deletion is too short to show all that was deleted just before it.";
 
-  const writes = { objects: missing, old, isForced: request.isForced };
+  const writes = { objects: missing, old, oldRevision: revision, isForced: request.isForced };
   const plan = await planObjects(client, writes, [], request.txnOpsMax, existing ? undefined : namespace.key);
   const harm = plan.skipped.find(({ key }) => key === namespace.key);
   if (harm !== undefined)

@@ -36,7 +36,7 @@ async function warningOf(around: Surroundings, change: ObjectChange): Promise<st
     return `The namespace ${namespace} does not exist. \`quoratectl undo --namespace ${namespace}\` brings it back.`;
   if (resource === "persistentvolumeclaims") return await volumeWarning(around, change);
   if (resource === "services/specs" && object === undefined)
-    return "The addresses of encrypted Services cannot be checked. Restart each kube-apiserver afterwards, so that it reserves them.";
+    return "The addresses of encrypted Services cannot be reserved. Restart each kube-apiserver afterwards, which reserves them.";
   if (resource === "services/specs" && !now && object?.texts("serviceType")[0] === "LoadBalancer")
     return `The load balancer of the Service ${name} cannot come back. A new one may get another address.`;
   if (object === undefined && (await isKeyInUse(around, change)) === undefined)

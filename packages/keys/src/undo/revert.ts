@@ -127,7 +127,7 @@ export async function planRevert(client: Client, request: RevertRequest): Promis
   const judged = changes.map((one) => toJudged(one, again?.found.has(one) === true));
   const reason = again === undefined ? "A search would block the writes of etcd" : "The search did not end";
   const doubt = `${reason}, so it is unknown whether a client has created and deleted the missing keys again since.`;
-  const plan = await toUndoPlan(client, judged, head, { ...request, mayHideMarks: true });
+  const plan = await toUndoPlan(client, judged, head, { ...request, mayHideMarks: true, oldRevision: first - 1 });
   return { ...plan, doubt: missing.length === 0 || again?.isComplete === true ? undefined : doubt };
 }
 
@@ -146,5 +146,9 @@ export async function planRevertFrom(
   const judged = (await compared(client, ranges, changes, head.revision)).map((one) =>
     toJudged(one, isMissing(one) && writtenAgain.has(textOfBytes(one.key))),
   );
-  return await toUndoPlan(client, judged, head, { ...request, mayHideMarks: true });
+  return await toUndoPlan(client, judged, head, {
+    ...request,
+    mayHideMarks: true,
+    oldRevision: (spans[0]?.first ?? 1) - 1,
+  });
 }

@@ -29,8 +29,8 @@ export interface UndoScope extends Pick<HarmOptions, "isForced"> {
 }
 
 export interface UndoRequest extends UndoScope, Selection {
-  /** An old revision of the cluster, or the keys from a backup. */
-  readonly past: number | SortedKeys;
+  /** An old revision of the cluster, or the keys of a revision from a backup. */
+  readonly past: number | { readonly revision: number; readonly keys: SortedKeys };
 }
 
 /** Returns the state that an undo compares with. @throws KeysError if the revision `named` comes after it. */
@@ -107,8 +107,11 @@ export async function toUndoPlan(
 export async function planUndo(client: Client, request: UndoRequest): Promise<UndoPlan> {
   const { ranges, past } = request;
   const head = await headOfUndo(client, request, typeof past === "number" ? past : 0);
-  const pastKeys = typeof past === "number" ? readRanges(client, ranges, past) : past;
+  const pastKeys = typeof past === "number" ? readRanges(client, ranges, past) : past.keys;
   const differences = await differencesOf(pastKeys, readRanges(client, ranges, head.revision));
   const judged = differences.map((one) => ({ ...one, why: select(one, request) }));
-  return await toUndoPlan(client, judged, head, request);
+  return await toUndoPlan(client, judged, head, {
+    ...request,
+    oldRevision: typeof past === "number" ? past : past.revision,
+  });
 }
