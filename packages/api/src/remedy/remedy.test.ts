@@ -48,7 +48,7 @@ test.each([
   ["copies of all voters", "start 123", [m(1, "copy"), m(2, "copy"), m(3, "copy")]],
   ["two copies and a wiped disk", "trust-copy 12, replace ?", [m(1, "copy"), m(2, "copy"), m(undefined, "empty")]],
   ["a copy from before the cluster grew", "1 of 3, or force 2, replace 1", [m(1, "copy", 95, { voters: one }), m(2)]],
-  ["a copy and half of the voters", "start 123", among([ids(1, 2, 3, 4)], [m(1), m(2), m(3, "copy")])],
+  ["a copy and half of the voters", "1 of 4, or trust-copy 3", among([ids(1, 2, 3, 4)], [m(1), m(2), m(3, "copy")])],
   [
     "more copies than a quorum needs",
     "1 of 5, or trust-copy 4",

@@ -66,7 +66,7 @@ const hasOtherVoters = (one: DataCopy, best: DataCopy): boolean => votersOf(one)
 /** Tells whether enough members report their logs to end the wait of a copy. See `FloorCollector` in `@quorate/member`. */
 function endsWaitOfCopies(best: DataCopy, members: readonly DataCopy[], sure: readonly DataCopy[]): boolean {
   const voters = votersOf(best);
-  if (best.voters.length === 1 && 2 * sure.length >= voters.length) return true;
+  if (best.voters.length === 1 && 2 * sure.length > voters.length) return true;
   return [...voters, ...(voters.length === 1 ? best.learners : [])].every((id) => has(members, id));
 }
 

@@ -200,12 +200,56 @@ test("a late message of a process that has ended causes only a few requests for 
   await put("after");
 });
 
-test("a copy among four voters votes again when two members without a leader have reported", async () => {
+test("a copy among four voters votes again when two members have reported, and the process of the third has ended", async () => {
   const { cluster, put, leader, a } = await started(4);
   for (const name of [leader, a]) cluster.kill(name);
   cluster.node(a).overrides = { restored: true };
   await cluster.boot(a);
   await put("after");
+});
+
+test("a copy among four voters waits for a leader that it cannot reach, which may still count its acknowledgements", async () => {
+  const { cluster, has, leader, a, b, rest } = await started(4);
+  const [removed] = rest;
+  const running = (name) => cluster.node(name).running;
+  const hasLog = (name, index) => cluster.clock.until(() => running(name).lastIndex >= index);
+  await cluster.clock.advance(6000);
+  const rollBack = imageOf(cluster.node(a).disk);
+  const change = running(leader).lastIndex + 1;
+  running(leader)
+    .changes.remove(running(removed).id)
+    .catch(() => undefined);
+  while (running(leader).lastIndex < change) await cluster.clock.advance(1);
+  for (const name of [b, removed]) cluster.cut(leader, name);
+  // The value is too large to share an append with the removal.
+  const write = cluster.put(running(leader), "acknowledged", "x".repeat(600_000));
+  await hasLog(a, change + 1);
+  await cluster.clock.advance(20);
+
+  cluster.kill(a);
+  await rollBack();
+  cluster.node(a).overrides = { restored: true };
+  const partition = (...others) => {
+    cluster.heal();
+    for (const name of others) cluster.cut(leader, name);
+  };
+  partition(a, b, removed);
+  await cluster.boot(a);
+  await cluster.clock.advance(200);
+  expect(running(b).lastIndex).toBeLessThan(change);
+  partition(a, b);
+  await cluster.settle(write);
+  partition(a);
+  while (running(b).lastIndex < change) await cluster.clock.advance(1);
+  cluster.kill(leader);
+  expect([running(b).committed, running(b).lastIndex]).toEqual([change, change]);
+
+  await cluster.clock.advance(20_000);
+  expect(cluster.leader()?.id).toBeUndefined();
+  cluster.heal();
+  await cluster.boot(leader);
+  await cluster.clock.advance(20_000);
+  expect([leader, a, b].map((name) => has(name, "acknowledged"))).toEqual([true, true, true]);
 });
 
 test("a copy awaits a voter whose addition looks uncommitted, because only that voter may have a write", async () => {

@@ -12,7 +12,7 @@ import type { Handshakes } from "../handshake/handshakes.ts";
 import { hasPublished, type OwnHandshake } from "../handshake/own-handshake.ts";
 import type { OwnFence } from "./own-fence.ts";
 import { floorTermMax } from "./vote-floor.ts";
-import type { PeerState } from "../handshake/peer-state.ts";
+import { closedAmong, type PeerState } from "../handshake/peer-state.ts";
 
 /**
  * Returns the vote floor for the new disk of member `id`, or undefined if that member is unknown or has published. Call
@@ -54,7 +54,7 @@ export class Adoption {
     for (const { handshake } of peers)
       if (handshake?.receiver?.runId === own.runId && !handshake.receiver.isPublished) reports.onReport(handshake);
     const floor = reports.reportedFloor(own);
-    if (floor === undefined || reports.awaited(own, new Set()).length > 0) return;
+    if (floor === undefined || reports.awaited(own, { closed: closedAmong(this.#handshakes.all()) }).length > 0) return;
     this.#adopt(floor, "the other voters report that this member has never published");
   }
 

@@ -9,7 +9,8 @@
  *
  * - A leader answers a read index request of the copy. The copy answers no heartbeats, so a quorum without it has
  *   confirmed that leader. Leaders that run etcd can do this too.
- * - Enough voters have reported their terms and logs since the copy started. Of three voters, both others must report.
+ * - All other voters have reported their terms and logs since the copy started. Of an even number of voters, half are
+ *   enough if no process of the rest runs.
  *
  * The price is availability: m2 and m3 wait for m1, even if the copy was in fact complete.
  *
@@ -26,6 +27,16 @@ import type { Floor } from "@quorate/datadir";
 import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
 import { endsBefore } from "../handshake/divergence.ts";
 import { higherFloor, noFloor } from "./vote-floor.ts";
+
+/** What a member knows about the voters that have not reported. */
+export interface AbsentMembers {
+  /** Their peer port refuses connections, so their process has ended. */
+  readonly closed: readonly MemberId[];
+  /** They cannot report, and count as if they had. */
+  readonly excused?: ReadonlySet<MemberId>;
+  /** Their machine has shown that their data is gone. They are not awaited if the rest is a quorum. */
+  readonly lost?: readonly MemberId[];
+}
 
 export class FloorCollector {
   readonly #localId: MemberId;
@@ -59,37 +70,39 @@ export class FloorCollector {
     this.#reports.set(handshake.id, handshake);
   }
 
-  /**
-   * Returns the voters whose reports are missing. Empty if there are enough.
-   *
-   * @param excused members that cannot report, and count as if they had.
-   * @param lost members whose machine has shown that their data is gone. They are not awaited if the rest is a quorum.
-   */
-  awaited(own: Handshake, excused: ReadonlySet<MemberId>, lost: readonly MemberId[] = []): MemberId[] {
+  /** Returns the voters whose reports are missing. Empty if there are enough. */
+  awaited(own: Handshake, { closed, excused = new Set(), lost = [] }: AbsentMembers): MemberId[] {
     // The copy's own list of voters may be old too.
     const handshakes = [own, ...this.#reports.values()];
     const newest = handshakes.reduce((a, b) => (b.applied > a.applied ? b : a));
     const longest = handshakes.reduce((a, b) => (endsBefore(endOf(a), endOf(b)) ? b : a));
     const isJoint = newest.isJoint || longest.isJoint;
-    const lists = [newest.voters, longest.laterVoters];
-    const unneeded = (voters: readonly MemberId[]): ReadonlySet<MemberId> =>
-      voters.filter((id) => lost.includes(id)).length * 2 < voters.length ? new Set([...excused, ...lost]) : excused;
-    return [...new Set(lists.flatMap((voters) => this.#missing(voters, unneeded(voters), isJoint)))];
+    const missingOf = (voters: readonly MemberId[]): MemberId[] => {
+      const hasQuorumWithoutLost = voters.filter((id) => lost.includes(id)).length * 2 < voters.length;
+      const isUnneeded = (id: MemberId): boolean => excused.has(id) || (hasQuorumWithoutLost && lost.includes(id));
+      const missing = voters.filter((id) => id !== this.#localId && !this.#reports.has(id) && !isUnneeded(id));
+      return !isJoint && this.#hasHalfOf(voters) ? missing.filter((id) => this.#mayLead(id, closed)) : missing;
+    };
+    return [...new Set([newest.voters, longest.laterVoters].flatMap(missingOf))];
   }
 
   /**
-   * With an even number of voters, reports from half of them are enough, because each quorum contains one of them.
-   * Copies and empty directories do not count for that half. With an odd number, and in a joint configuration, all
-   * other voters must report.
-   * Otherwise an unreachable leader could complete a quorum with an acknowledgement that this member has forgotten.
-   * The wait also ends if a majority runs, because that majority elects a leader.
+   * Of an even number of voters, each quorum contains one member of any half. So the reports of that half cover all
+   * committed entries. Copies and empty directories do not count for it.
    */
-  #missing(voters: readonly MemberId[], excused: ReadonlySet<MemberId>, isJoint: boolean): MemberId[] {
-    const others = voters.filter((id) => id !== this.#localId);
-    const handshakes = others.flatMap((id) => this.#reports.get(id) ?? []);
-    const sure = handshakes.filter((handshake) => handshake.fence === undefined && !isEmpty(handshake));
-    if (!isJoint && voters.length % 2 === 0 && sure.length >= voters.length / 2) return [];
-    return others.filter((id) => !this.#reports.has(id) && !excused.has(id));
+  #hasHalfOf(voters: readonly MemberId[]): boolean {
+    const reports = voters.flatMap((id) => this.#reports.get(id) ?? []);
+    const sure = reports.filter((handshake) => handshake.fence === undefined && !isEmpty(handshake));
+    return voters.length % 2 === 0 && sure.length >= voters.length / 2;
+  }
+
+  /**
+   * A running leader still counts the acknowledgements that the copy has forgotten. Suppose that the leader m1 and the
+   * original m2 have the removal of m4, and then a write. m3 and m4 report logs without them. m1 then commits both with
+   * m4, while m3 gets only the removal. m3 and the copy would be a quorum of the three voters, and lack the write.
+   */
+  #mayLead(id: MemberId, closed: readonly MemberId[]): boolean {
+    return !closed.includes(id) || this.#reports.values().some(({ lead }) => lead === id);
   }
 
   hasReported(id: MemberId): boolean {

@@ -285,6 +285,20 @@ describe("the fence", () => {
   });
 
   test.each([
+    ["does not answer", undefined, 0n, true],
+    ["refuses connections", 1000, 0n, false],
+    ["refuses connections, but leads the others", 1000, 4n, true],
+  ])("a copy with the reports of two of four voters waits unless the fourth has ended: it %s", async (...row) => {
+    const [, closedSinceMs, lead, staysUp] = row;
+    const voters = [m1, m2, m3, 4n];
+    const { fence, peers, reconcile } = await started(copy, {}, voters);
+    peers.push({ id: 4n, closedSinceMs });
+    for (const id of [m2, m3]) fence.onReport(handshake(id, { voters, lead }), true, false);
+    await reconcile();
+    expect(fence.isUp).toBe(staysUp);
+  });
+
+  test.each([
     ["a later copy", { copyGeneration: 1 }, {}, true],
     ["a later copy, with --trust-copy", { copyGeneration: 1 }, { trustCopy: true }, false],
     ["the same directory", {}, {}, false],

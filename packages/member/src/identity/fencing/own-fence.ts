@@ -34,6 +34,7 @@ import { endsBefore } from "../handshake/divergence.ts";
 import { isFromLeader } from "../handshake/gate.ts";
 import type { Handshakes } from "../handshake/handshakes.ts";
 import { hasPublished, laterMembers, type OwnHandshake } from "../handshake/own-handshake.ts";
+import { closedAmong } from "../handshake/peer-state.ts";
 import { floorTermMax, higherFloor, noFloor, VoteFloor } from "./vote-floor.ts";
 
 /** The end of a reported log counts for this number of election timeouts. */
@@ -213,9 +214,8 @@ export class OwnFence {
     if (this.#state.kind !== "waiting") return this.#warnOfFloor();
     const copy = this.#state.wait;
     const own = this.#own.for();
-    const awaited = [
-      ...new Set([...copy.awaited(own, this.#excused(), this.#lost()), ...this.#awaitedByOnlyVoter(own, copy)]),
-    ];
+    const absent = { closed: closedAmong(this.#handshakes.all()), excused: this.#excused(), lost: this.#lost() };
+    const awaited = [...new Set([...copy.awaited(own, absent), ...this.#awaitedByOnlyVoter(own, copy)])];
     const floor = copy.reportedFloor(own);
     if (awaited.length === 0 && floor !== undefined) {
       // The copy does not list members that have joined since it was made, so it waits for their calls.

@@ -86,3 +86,7 @@ export class PeerState {
     this.followedTerm = 0;
   }
 }
+
+/** Returns the members whose port has refused the last request for a handshake. */
+export const closedAmong = (peers: readonly PeerState[]): MemberId[] =>
+  peers.flatMap(({ id, closedSinceMs }) => (closedSinceMs === undefined ? [] : id));
