@@ -82,6 +82,9 @@ function ranksOf(history: Prepared, places: readonly number[], made: ReadonlyMap
  * Revisions and compactions are checked on their own. If several unknown writes can have created a revision, the search
  * covers the whole store at once.
  *
+ * It is the only second opinion on a long history. Porcupine (`tests/interop/porcupine`) always searches the whole store,
+ * so it cannot decide some histories of 70 operations with many unknown results, nor one of 20,000, in a test's time.
+ *
  * @param stepsMax limit for the steps of all searches. Beyond it the verdict is unknown.
  */
 export function judgeBySearch(history: Prepared, stepsMax: number): HistoryVerdict {
