@@ -21,7 +21,7 @@ import { setup } from "./setup.mjs";
  * counts disk images), and a function that reads the results from the output.
  *
  * @type {Readonly<Record<string, {
- *   entry: string, start: string, args: (seeds: number) => readonly string[], seeds: number, unit: string,
+ *   entry: string, start: string, args: (seeds: number, mutant?: Mutant) => readonly string[], seeds: number, unit: string,
  *   tally: (lines: readonly string[]) => Tally }>>}
  */
 const checkers = {
@@ -55,6 +55,21 @@ const checkers = {
     tally: (lines) => ({
       found: sum(lines, /^ {2}(\d+) images? of this run did not recover/),
       seen: sum(lines, /^\S+ +(\d+) images /),
+    }),
+  },
+  transcript: {
+    entry: "packages/sim/src/bin/compare-transcripts.ts",
+    start: "await import(program);",
+    // A mutant must alter the one file that explains its rule.
+    args: (_, mutant) =>
+      (mutant === undefined ? mutants : [mutant]).flatMap(({ transcript }) =>
+        transcript === undefined ? [] : `packages/sim/testdata/${transcript}`,
+      ),
+    seeds: 1,
+    unit: "files",
+    tally: (lines) => ({
+      found: count(lines, /^(changed|rejected) /),
+      seen: count(lines, /^(same|changed|rejected) /),
     }),
   },
 };
@@ -133,7 +148,7 @@ async function runChecker(name, mutant, effort) {
     await bundle(join(root, entry), program, planted(mutant));
     const starter = `const [program, ...args] = process.argv.slice(1); ${start}`;
     const argv = ["--enable-source-maps", "--input-type=module", "--eval", starter, program];
-    return await runUntil([...argv, ...args(Math.max(1, Math.round(seeds * effort)))], tally);
+    return await runUntil([...argv, ...args(Math.max(1, Math.round(seeds * effort)), mutant)], tally);
   } finally {
     rmSync(program, { force: true });
     rmSync(`${program}.map`, { force: true });

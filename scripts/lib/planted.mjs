@@ -7,7 +7,7 @@ import { root, run, tools } from "./run.mjs";
  * A change of one place in one file.
  *
  * @typedef {{ id: string, what: string, file: string, from: string, to: string,
- *   checkers: readonly string[], tests?: readonly string[] }} Mutant
+ *   checkers: readonly string[], tests?: readonly string[], transcript?: string }} Mutant
  */
 
 /** @param {Mutant | undefined} mutant @returns {import("esbuild").Plugin[]} */

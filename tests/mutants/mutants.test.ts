@@ -29,6 +29,13 @@ test("a mutant that tests have to find names them, and they are there", () => {
   }
 });
 
+test("a mutant that a transcript has to find names its file, and it is there", () => {
+  for (const { id, checkers, transcript } of mutants) {
+    const isThere = transcript !== undefined && existsSync(join(root, "packages/sim/testdata", transcript));
+    expect(isThere, id).toBe(checkers.includes("transcript"));
+  }
+});
+
 describe("a mutant changes one place of the production code, and what it leaves can be run", () => {
   test.each(mutants)("$id: $what", async ({ file, from, to }) => {
     expect(file).toMatch(/^packages\/[a-z]+\/src\/(?!testing\/)[a-z0-9/-]+\.ts$/);

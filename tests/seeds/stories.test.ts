@@ -1,6 +1,6 @@
 /**
  * Runs all stories of one step, and at the full scale all of two steps. TEST_SLICE=3/40 runs only that share of them.
- * The stories that have once failed are in `packages/sim/src/stories/stories.test.ts`.
+ * The stories that have once failed are transcripts in `packages/sim/testdata`.
  */
 import { expect, test } from "vitest";
 import { scaled } from "../support/index.ts";

@@ -1,4 +1,5 @@
 /** The program behind `npm run stories`. */
+import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { crc32cUpdate, errorText, utf8Encode } from "@quorate/base";
 import { allStories } from "../stories/enumeration.ts";
@@ -6,11 +7,13 @@ import { randomStory } from "../stories/random-story.ts";
 import { runStory } from "../stories/run-story.ts";
 import { shortenStory } from "../stories/shorten.ts";
 import { parseStory, type Story, storyText } from "../stories/story.ts";
+import { parseTranscript } from "../transcripts/file-format.ts";
 import { exitOnRejections } from "./rejections.ts";
 
 const usage = `usage: npm run stories -- [STORY…] [options]
 
   STORY          run this story, and print its timeline: "three --rejoin; wipe m1 m2; restart m1 m2 m3"
+                 or the path of a transcript: packages/sim/testdata/starts/clone.txt
   --steps N      run all stories with this number of steps, up to 3 (1)
   --seeds COUNT  run this many random stories of four to eight steps, and shorten each that fails
   --from N       first seed (1); the same seed gives the same story
@@ -48,6 +51,9 @@ function chooseStories({ steps, seeds, from }: Partial<Record<"steps" | "seeds" 
   return Array.from({ length: countOf("seeds", seeds, 1_000_000) }, (_, at) => randomStory(first + at));
 }
 
+const storyOf = (word: string): Story =>
+  word.endsWith(".txt") ? parseTranscript(word, readFileSync(word, "utf8")).story : parseStory(word);
+
 function readRequest(): Request {
   const text = { type: "string" } as const;
   const flag = { type: "boolean" } as const;
@@ -64,7 +70,7 @@ function readRequest(): Request {
   const { values, positionals } = parseArgs({ options, allowPositionals: true });
   const minutes = values.minutes === undefined ? Number.POSITIVE_INFINITY : countOf("minutes", values.minutes, 10_000);
   if (positionals.length > 0)
-    return { stories: positionals.map(parseStory), minutes, shortens: false, detail: "timelines" };
+    return { stories: positionals.map(storyOf), minutes, shortens: false, detail: "timelines" };
   const [partText, partsText] = (values.part ?? "1/1").split("/");
   const parts = countOf("part", partsText, 10_000);
   const part = countOf("part", partText, parts);
@@ -98,7 +104,7 @@ async function runAll({ stories, minutes, shortens, detail }: Request): Promise<
   let done = 0;
   for (const story of stories) {
     if (performance.now() > minutes * 60_000) break;
-    const ending = await runStory(story, detail === "timelines" ? print : undefined);
+    const ending = await runStory(story, detail === "timelines" ? { print } : {});
     counts[ending.kind] += 1;
     done += 1;
     if (ending.kind === "failed") print(`"${storyText(story)}": ${ending.rule}: ${ending.message}`);

@@ -227,6 +227,7 @@ export class SimNode implements Host {
       serverVersion: "3.6.14",
       unsafeNoFsync: false,
       reserve: this.seedPeers && "spare",
+      seedPeers: this.seedPeers?.join(),
       ...lineOf(plan, this.name),
       ...this.overrides,
       ...this.nextStart,

@@ -65,7 +65,7 @@ async function run(
       () => void (hasSucceeded = true),
       (error: unknown) => {
         if (error instanceof LifecycleError) {
-          site.note(`  the command has failed: ${error.message}`);
+          site.report(`the command has failed: ${error.message}`);
           onError?.(error);
         } else site.failure ??= new Error(`a command broke: ${String(error)}`, { cause: error });
       },
@@ -90,7 +90,7 @@ export function simulateInit(site: Site, how: CommandRun, bytes?: Buffer): Promi
 export function simulateRecover(site: Site, how: CommandRun, onPlan: () => void = () => undefined): Promise<boolean> {
   return run(site, how, async (ports) => {
     const plan = await planRecovery(ports, timeoutMs);
-    site.note(`  recover: ${plan.kind} from ${plan.from.handshake.name}`);
+    site.report(`recover: ${plan.kind} from ${plan.from.handshake.name}`);
     await how.meanwhile?.();
     onPlan();
     await recoverCluster(ports, plan, timeoutMs);
@@ -101,9 +101,9 @@ export function simulateRecover(site: Site, how: CommandRun, onPlan: () => void 
 export function simulateKeep(site: Site, judge: Judge, how: CommandRun, member: string): Promise<boolean> {
   const agree = async ({ kept, leaving, recovery }: Choice, isRepeated: boolean): Promise<void> => {
     const keys = leaving.flatMap(({ divergentWrites }) => divergentWrites?.keys ?? []);
-    site.note(
-      `  keep ${member}: ${recovery === undefined ? "no jump" : "a jump"}, and the other branch has ${keys.join()}`,
-    );
+    const dropped = [...new Set(keys)].sort((a, b) => a.localeCompare(b, "en", { numeric: true })).join(", ");
+    const jump = recovery === undefined ? "no jump" : "a jump";
+    site.report(`recover --keep ${member}: ${jump} of the revision, and drops ${dropped || "no write"}`);
     const survivors = site.machines.filter((one) => kept.some(({ url }) => url === one.url));
     const isKept = (key: string): boolean => survivors.some(({ past }) => past.writes.includes(key));
     const shown = leaving.flatMap(({ handshake, divergentWrites }) => {

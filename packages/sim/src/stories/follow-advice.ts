@@ -110,7 +110,7 @@ async function restore(site: Site, backup: Buffer): Promise<void> {
 }
 
 async function execute(site: Site, remedy: Remedy<Held>): Promise<void> {
-  site.note(`advice: ${remedy.kind}`);
+  site.report(`doctor advises: ${remedy.kind}`);
   switch (remedy.kind) {
     case "choose":
     case "restore-backup":
@@ -139,7 +139,7 @@ async function executeByCommands(
   strays: readonly Held[],
 ): Promise<void> {
   const last = withoutMissing(remedy);
-  site.note(`advice: ${last.kind}`);
+  site.report(`doctor advises: ${last.kind}`);
   const backup = last.kind === "rebuild" ? await salvage(site, last.from) : undefined;
   const seedPeers = site.members;
   empty(backup === undefined ? machinesOf(strays) : seedPeers);

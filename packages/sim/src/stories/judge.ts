@@ -143,6 +143,7 @@ export class Judge {
       if (member === undefined || !(await site.put(leader, key))) continue;
       const cluster = site.clusterOf(leader);
       site.note(`${namesOf(cluster)} acknowledge ${key}`);
+      site.listener?.onAcknowledged(key, member, cluster);
       this.#ledger.checkCluster(member, cluster);
       const lacking = this.#writes.filter((write) => !holds(member, write.key));
       for (const write of lacking)
@@ -159,6 +160,7 @@ export class Judge {
       }
       clusters.push(cluster);
     }
+    site.listener?.onWritten([...site.machines, ...site.outsiders]);
     await site.sleep(spreadMs);
     this.#look(clusters);
     this.#ledger.checkCopies();
@@ -171,6 +173,7 @@ export class Judge {
     write.excuse = this.#excuseFor(write.key, cluster);
     check(write.excuse !== undefined, "loss", () => `${namesOf(cluster)} serve without the write ${write.key}`);
     this.#site.note(`${write.key} may be missing: ${write.excuse}`);
+    this.#site.listener?.onExcused(write.key, write.excuse ?? "");
     this.#noteFork(write.key);
   }
 

@@ -1,5 +1,5 @@
 /** What an operator does with the commands for members. Steps and the advice share it. */
-import type { MemberId } from "@quorate/base";
+import { errorText, type MemberId } from "@quorate/base";
 import type { Member } from "@quorate/member";
 import type { InitialCluster } from "../machine/node-state.ts";
 import { copyOf, type StoryMachine } from "./machine.ts";
@@ -17,13 +17,17 @@ export const idAt = ({ stateMachine }: Member, { url }: StoryMachine): MemberId 
 /** Repeats a command at the leader each second. Returns whether it has succeeded. */
 export async function command(site: Site, run: (leader: Member) => Promise<unknown>): Promise<boolean> {
   const leaderOf = (): Member | undefined => site.leaders.find(({ isAbandoned }) => !isAbandoned)?.member;
+  let firstError: string | undefined;
   for (let attempt = 0; attempt < attempts; attempt++) {
     await site.until(() => leaderOf() !== undefined);
     const leader = leaderOf();
-    if (leader === undefined) return false;
-    if (await site.succeeds(run(leader))) return true;
+    if (leader === undefined) break;
+    const request = run(leader);
+    request.catch((error: unknown) => void (firstError ??= errorText(error)));
+    if (await site.succeeds(request)) return true;
     await site.sleep(1000);
   }
+  site.report(`the command has failed: ${firstError ?? "no leader answers"}`);
   return false;
 }
 
@@ -57,6 +61,13 @@ export async function removeMember(site: Site, machine: StoryMachine): Promise<b
     if (id !== undefined) await leader.changes.remove(id);
     machine.wasRemoved = true;
   });
+}
+
+export function turnOffAbandoned(site: Site): void {
+  for (const machine of site.machines.filter(({ isAbandoned }) => isAbandoned)) {
+    if (machine.isOn) site.report(`the operator turns off ${machine.name}`);
+    machine.turnOff();
+  }
 }
 
 /** Stops a machine, and copies its directory to a new one, which stays off. */

@@ -5,7 +5,7 @@ import { check } from "../invariants/violation.ts";
 import { simulateKeep } from "./commands.ts";
 import type { Judge } from "./judge.ts";
 import { holds, type StoryMachine } from "./machine.ts";
-import { command } from "./operator.ts";
+import { command, turnOffAbandoned } from "./operator.ts";
 import type { Site } from "./site.ts";
 import { empty } from "./start-steps.ts";
 
@@ -78,7 +78,7 @@ async function help(site: Site, judge: Judge, machine: StoryMachine): Promise<vo
     empty([machine]);
     machine.turnOn();
   } else return;
-  site.note(`the operator has followed the advice of ${machine.name}`);
+  site.report(`the operator has followed the advice of ${machine.name}`);
   machine.advice.clear();
 }
 
@@ -92,7 +92,7 @@ export async function followPrintedAdvice(site: Site, judge: Judge): Promise<boo
       retireDuplicates(site);
       // Machines that know nothing of each other can print no advice.
       for (const one of site.members) one.setSeedPeers(site.members);
-      for (const one of site.machines) if (one.isAbandoned) one.turnOff();
+      turnOffAbandoned(site);
       for (const one of stragglers(site)) await help(site, judge, one);
     }
     await site.until(() => isWhole() || hasChoice(), roundMs);

@@ -6,8 +6,9 @@ import { drive } from "../time/drive.ts";
 import { simulateInit } from "./commands.ts";
 import { followAdvice } from "./follow-advice.ts";
 import { Judge } from "./judge.ts";
+import type { StoryListener } from "./listener.ts";
 import { holds, type StoryMachine } from "./machine.ts";
-import { addMember, listOf } from "./operator.ts";
+import { addMember, listOf, turnOffAbandoned } from "./operator.ts";
 import { choiceOf, followPrintedAdvice, makeChoice } from "./printed-advice.ts";
 import { Site } from "./site.ts";
 import type { Backup } from "./step-context.ts";
@@ -19,6 +20,12 @@ export type StoryOutcome =
   /** `advised`: the cluster or a member was stuck, and serves since the operator has followed the advice. */
   | { readonly kind: "served" | "advised" }
   | { readonly kind: "failed"; readonly rule: string; readonly message: string };
+
+export interface Audience {
+  /** Receives the timeline. */
+  readonly print?: ((line: string) => void) | undefined;
+  readonly listener?: StoryListener;
+}
 
 /** Two branches with leaders ask each other within 20 s. Members then refuse a replacement for five more. */
 const healingMs = 30_000;
@@ -35,9 +42,9 @@ class StoryRun {
   /** The machines that have served the last write. */
   #serving: readonly StoryMachine[] = [];
 
-  constructor(story: Story, print: ((line: string) => void) | undefined) {
+  constructor(story: Story, { print, listener }: Audience) {
     this.#story = story;
-    this.site = new Site(crc32cUpdate(0, utf8Encode(storyText(story))), story.line, print);
+    this.site = new Site(crc32cUpdate(0, utf8Encode(storyText(story))), story.line, print, listener);
     this.site.onExit = (machine) => makeRoomForQuarantine(this.site, machine);
     this.#judge = new Judge(this.site);
   }
@@ -45,6 +52,7 @@ class StoryRun {
   async run(): Promise<StoryOutcome> {
     const backup = await this.#begin();
     for (const [at, step] of this.#story.steps.entries()) {
+      this.site.listener?.onStep(step, this.site.machines);
       if (!(await this.#take(step, backup, at + 2))) break;
     }
     return await this.#end(backup);
@@ -193,6 +201,7 @@ class StoryRun {
 
   async #end(backup: Backup): Promise<StoryOutcome> {
     const { site } = this;
+    site.listener?.onEnd();
     await this.#repair(site.repairs.length);
     site.note("end: all members are on");
     const isComplete = site.members.every((machine) => this.#serving.includes(machine));
@@ -209,7 +218,7 @@ class StoryRun {
       if (this.#serving.some(({ isAbandoned }) => !isAbandoned) || site.members.some(choiceOf))
         return { kind: (await followPrintedAdvice(site, this.#judge)) || hasChosen ? "advised" : "served" };
       // Only machines serve that the operator has given up. The members may need more than their stop.
-      for (const machine of site.machines) if (machine.isAbandoned) machine.turnOff();
+      turnOffAbandoned(site);
       await this.#settleAndWrite();
       if (this.#serving.length > 0) {
         await followPrintedAdvice(site, this.#judge);
@@ -218,11 +227,11 @@ class StoryRun {
     }
     check(!this.#judge.isHarmless, "stuck", () => "the story is harmless, but no cluster serves");
     if (await followAdvice(site, this.#judge)) await this.#settleAndWrite();
-    else
-      await this.#take(
-        { kind: site.line === "start" ? "init-from" : "restore", machines: site.members.map(({ name }) => name) },
-        backup,
-      );
+    else {
+      site.report("doctor advises: restore-backup");
+      const machines = site.members.map(({ name }) => name);
+      await this.#take({ kind: site.line === "start" ? "init-from" : "restore", machines }, backup);
+    }
     check(this.#serving.length > 0, "advice", () => "no cluster serves, although the operator has followed the advice");
     return { kind: "advised" };
   }
@@ -248,9 +257,9 @@ const failureOf = (error: unknown): StoryOutcome => ({
 /** No story takes longer in virtual time. */
 const storyUsMax = 300e6;
 
-/** The text of a story is its seed, so it always gives the same run. @param print receives the timeline. */
-export async function runStory(story: Story, print?: (line: string) => void): Promise<StoryOutcome> {
-  const run = new StoryRun(story, print);
+/** The text of a story is its seed, so it always gives the same run. */
+export async function runStory(story: Story, audience: Audience = {}): Promise<StoryOutcome> {
+  const run = new StoryRun(story, audience);
   const { site } = run;
   let ending: StoryOutcome | undefined;
   const end = (result: StoryOutcome): void => {

@@ -10,6 +10,7 @@ import { Network } from "../network/network.ts";
 import { drawPlan, type RunPlan } from "../plan.ts";
 import { RandomStream } from "../time/random-stream.ts";
 import { EventKind, EventScheduler } from "../time/scheduler.ts";
+import type { StoryListener } from "./listener.ts";
 import { StoryMachine, valueFor } from "./machine.ts";
 import type { Line } from "./story.ts";
 
@@ -70,11 +71,13 @@ export class Site implements NodeWorld {
   failure: Error | undefined;
   /** Called when the process of a machine has ended by itself, before the next one starts. */
   onExit: (machine: StoryMachine) => void = ignore;
+  readonly listener: StoryListener | undefined;
   readonly #print: ((line: string) => void) | undefined;
 
   /** @param print receives the timeline, with the warnings of the members. */
-  constructor(seed: number, line: Line, print?: (line: string) => void) {
+  constructor(seed: number, line: Line, print?: (line: string) => void, listener?: StoryListener) {
     this.line = line;
+    this.listener = listener;
     this.plan = planOf(seed, line === "--rejoin");
     const { latencyUs, latencyJitterUs } = this.plan;
     this.network = new Network(this.scheduler, new RandomStream(seed, "network"), latencyUs, latencyJitterUs);
@@ -84,6 +87,7 @@ export class Site implements NodeWorld {
       if (level === "info" || level === "debug") return;
       const { advice, reason } = (fields ?? {}) as Record<string, string | undefined>;
       this.machine(name).advice.add(advice ?? reason ?? message);
+      listener?.onWarning(this.machine(name), message, (fields ?? {}) as Record<string, unknown>);
       if (print !== undefined) this.note(`  ${name}: ${message} ${JSON.stringify(fields ?? {})}`);
     };
     this.watcher = {
@@ -102,6 +106,7 @@ export class Site implements NodeWorld {
       onNote: (text) => {
         const [, name, message = ""] = /^(\w+) (?:stops serving|does not start): (.*)/.exec(text) ?? [];
         if (name !== undefined) this.machine(name).advice.add(message);
+        listener?.onProcess(text);
         this.note(`  ${text}`);
       },
       onDown: ({ name }) => this.#supervise(this.machine(name)),
@@ -114,6 +119,12 @@ export class Site implements NodeWorld {
 
   note(text: string): void {
     this.#print?.(`${(this.scheduler.nowUs / 1e6).toFixed(3)} ${text}`);
+  }
+
+  /** Notes what the operator does or sees. */
+  report(text: string): void {
+    this.listener?.onReport(text);
+    this.note(text);
   }
 
   /** Returns a new machine, which is off. */
@@ -143,7 +154,7 @@ export class Site implements NodeWorld {
   }
 
   setCutOff(machine: StoryMachine, isCutOff: boolean): void {
-    this.note(`${machine.name} is ${isCutOff ? "cut off" : "connected again"}`);
+    this.report(`${machine.name} is ${isCutOff ? "partitioned" : "connected again"}`);
     machine.isCutOff = isCutOff;
     if (!isCutOff) for (const link of this.linksOf(machine)) link.setCut(false);
     this.#cutLinks();

@@ -1,6 +1,7 @@
 /** Takes the steps of a story. A machine keeps its first command line, unless a step says otherwise. */
 import type { CopyKind } from "../disk/disk.ts";
 import { restoredFiles } from "../faults/backups.ts";
+import { commandActions } from "./command-steps.ts";
 import { damage } from "./damage.ts";
 import { machineActions } from "./machine-steps.ts";
 import { copyOf, type StoryMachine, newPast } from "./machine.ts";
@@ -96,6 +97,7 @@ export const actions: Readonly<Record<StepKind, StepRunner>> = {
   ...startActions,
   ...partitionActions,
   ...machineActions,
+  ...commandActions,
   wait: async (context) => startMembers(context),
   grow: async (context) => startMembers(context) && (await grow(context.site)),
   "damage-log": damaging("damage-log"),

@@ -36,6 +36,19 @@ const machineKinds = [
 ] as const;
 export type MachineKind = (typeof machineKinds)[number];
 
+/** See `command-steps.ts`. */
+const commandKinds = [
+  "stop",
+  "remove",
+  "demote",
+  "swap",
+  "swap-in-place",
+  "grow-unreachable",
+  "trust-copy",
+  "restore-database",
+] as const;
+export type CommandKind = (typeof commandKinds)[number];
+
 /** `steps.ts` says what each of them does. */
 const ordinaryKinds = [
   "wait",
@@ -60,8 +73,25 @@ const ordinaryKinds = [
   "reimage",
   "recover",
 ] as const;
-export type StepKind = (typeof ordinaryKinds)[number] | DamageKind | PartitionKind | MachineKind;
-const stepKinds: readonly StepKind[] = [...ordinaryKinds, ...damageKinds, ...partitionKinds, ...machineKinds];
+export type StepKind = (typeof ordinaryKinds)[number] | DamageKind | PartitionKind | MachineKind | CommandKind;
+const stepKinds: readonly StepKind[] = [
+  ...ordinaryKinds,
+  ...damageKinds,
+  ...partitionKinds,
+  ...machineKinds,
+  ...commandKinds,
+];
+
+const machinelessKinds: readonly StepKind[] = ["wait", "grow", "grow-unreachable", "lengthen", "autoscale"];
+const copyKinds: readonly StepKind[] = ["put-back", "overwrite", "roll-back", "roll-back-silently"];
+const interruptibleKinds: readonly StepKind[] = [
+  "init",
+  "init-from",
+  "init-from-latest",
+  "init-elsewhere",
+  "recover",
+  "keep",
+];
 
 export interface StoryStep {
   readonly kind: StepKind;
@@ -102,13 +132,26 @@ export function stepText({ kind, machines, copy, cut, isDoubled, isSlow, away }:
 export const storyText = ({ beginning, line, steps }: Story): string =>
   [`${beginning} ${line}`.trim(), ...steps.map(stepText)].join("; ");
 
-function parseStep(text: string): StoryStep {
+/** Returns why the action of a step would ignore a part of it, or lack one. */
+function misuseOf({ kind, machines, copy, cut, isDoubled, isSlow }: StoryStep): string | undefined {
+  if (machinelessKinds.includes(kind) && machines.length > 0) return "takes no machine";
+  if (!machinelessKinds.includes(kind) && kind !== "init-elsewhere" && machines.length === 0) return "needs a machine";
+  if (copyKinds.includes(kind) && copy === undefined) return "needs a copy, such as copy-1";
+  if (!copyKinds.includes(kind) && kind !== "recover" && copy !== undefined) return "takes no copy";
+  if (!interruptibleKinds.includes(kind) && (cut !== undefined || isDoubled)) return "cannot be cut or run twice";
+  return isSlow && kind !== "recover" && kind !== "keep" ? "has no plan to read slowly" : undefined;
+}
+
+/** @throws SyntaxError */
+export function parseStep(text: string): StoryStep {
   const [, name, names = "", copy, cut, twice, slowly, away] =
     /^(\S+)((?: m\d+)*)(?: copy-(\d+))?(?: cut-(\d+))?( twice)?( slowly)?(?: without (m\d+))?$/.exec(text) ?? [];
+  if (name === undefined)
+    throw new SyntaxError(`"${text}" is no step; write STEP [m1 m2 …] [copy-N] [cut-N] [twice] [slowly] [without m3]`);
   const kind = stepKinds.find((one) => one === name);
   if (kind === undefined) throw new SyntaxError(`"${text}" is no step; the steps are ${stepKinds.join(", ")}`);
   const machines = names.split(" ").slice(1);
-  return {
+  const step: StoryStep = {
     kind,
     machines,
     ...(copy !== undefined && { copy: Number(copy) }),
@@ -117,6 +160,9 @@ function parseStep(text: string): StoryStep {
     ...(slowly !== undefined && { isSlow: true }),
     ...(away !== undefined && { away }),
   };
+  const misuse = misuseOf(step);
+  if (misuse !== undefined) throw new SyntaxError(`"${text}" is no step; ${kind} ${misuse}`);
+  return step;
 }
 
 /** @throws SyntaxError */

@@ -26,7 +26,7 @@ export function toolOn({ scheduler, plan }: Site, machine: StoryMachine): Restor
 export function makeRoomForQuarantine(site: Site, machine: StoryMachine): void {
   const name = /holds (\S+) and \S+ already; move one of them away/.exec(machine.startError)?.[1];
   if (name === undefined || machine.downReason !== "refused") return;
-  site.note(`the operator moves ${name} away on ${machine.name}`);
+  site.report(`the operator moves ${name} away on ${machine.name}`);
   toolOn(site, machine).disk.rename(`${paths.data}/${name}`, `${paths.data}/kept-${name}`);
   machine.advice.delete(machine.startError);
 }
