@@ -8,6 +8,7 @@ import { runAgentBench } from "./agent.ts";
 import { runBackup } from "./backup.ts";
 import { runBounds } from "./bounds/run.ts";
 import { busyWorkloads } from "./busy-host.ts";
+import { costWorkloads } from "./calls/costs.ts";
 import { runExport } from "./export.ts";
 import { runFaults } from "./faults/run.ts";
 import { runGrowth } from "./growth.ts";
@@ -76,6 +77,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
       runLibrary({ rounds: Number(values["rounds"] ?? 5), requests: values["quick"] === true ? 2000 : 10_000 });
   if (values["light"] === true) return () => runLight(readLightOptions(values, lightWorkloads));
   if (values["overload"] === true) return () => runLight(readLightOptions(values, overloadWorkloads));
+  if (values["costs"] === true) return () => runLight(readLightOptions(values, costWorkloads));
   if (values["busy"] === true) return () => runLight(readLightOptions(values, busyWorkloads));
   if (values["faults"] === true) return () => runFaults(readFaultOptions(values));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));

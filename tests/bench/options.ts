@@ -45,10 +45,12 @@ export function readValues(): Values {
       light: { type: "boolean", default: false },
       overload: { type: "boolean", default: false },
       faults: { type: "boolean", default: false },
+      costs: { type: "boolean", default: false },
       busy: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },
       points: { type: "string" },
+      scale: { type: "string" },
       keys: { type: "string" },
       members: { type: "string" },
       kills: { type: "string" },
@@ -193,7 +195,7 @@ export function readFaultOptions(values: Values): FaultOptions {
   };
 }
 
-/** Reads the options of `--light`, `--overload` and `--busy`. */
+/** Reads the options of `--light`, `--overload`, `--costs` and `--busy`. */
 export function readLightOptions<Table extends object>(
   values: Values,
   table: Table,
@@ -202,7 +204,12 @@ export function readLightOptions<Table extends object>(
   const unknown = list(textOf(values["only"]))?.find((name) => !all.includes(name));
   if (unknown !== undefined) throw new Error(`--only ${unknown}: choose from ${all.join(", ")}`);
   const { quick, ...shared } = readOwnClientsOptions(values);
-  return { ...shared, workloads: table, only: chosen(all, values), scale: quick ? 0.1 : 1 };
+  return {
+    ...shared,
+    workloads: table,
+    only: chosen(all, values),
+    scale: Number(values["scale"] ?? (quick ? 0.1 : 1)),
+  };
 }
 
 export function readStandardOptions(values: Values): StandardOptions {

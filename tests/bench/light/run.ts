@@ -1,4 +1,4 @@
-// `npm run bench -- --light`, `--overload` and `--busy`: runs workloads, and compares each server with the first.
+// `npm run bench -- --light`, `--overload`, `--costs` and `--busy`: runs workloads, and compares each server with the first.
 import { realBinary, Scope } from "../../support/index.ts";
 import { median } from "../table.ts";
 import { newCertificates } from "./clusters.ts";
