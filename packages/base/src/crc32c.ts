@@ -1,14 +1,12 @@
 /**
- * CRC-32C (Castagnoli) with the slicing-by-16 algorithm. It works like Go's `hash/crc32`: `crc32cUpdate(0, bytes)` is the
+ * CRC-32C (Castagnoli) with the slicing-by-8 algorithm. It works like Go's `hash/crc32`: `crc32cUpdate(0, bytes)` is the
  * checksum of `bytes`, and further calls extend it.
- *
- * A native module would save only 0.1 µs for 300 bytes (ADR 1).
  */
 
 const polynomial = 0x82f63b78;
 
 function makeTables(): Int32Array {
-  const tables = new Int32Array(16 * 256);
+  const tables = new Int32Array(8 * 256);
   for (let n = 0; n < 256; n++) {
     let crc = n;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1;
@@ -16,7 +14,7 @@ function makeTables(): Int32Array {
   }
   for (let n = 0; n < 256; n++) {
     let crc = tables[n] as number;
-    for (let slice = 1; slice < 16; slice++) {
+    for (let slice = 1; slice < 8; slice++) {
       crc = (tables[crc & 0xff] as number) ^ (crc >>> 8);
       tables[slice * 256 + n] = crc;
     }
@@ -26,30 +24,15 @@ function makeTables(): Int32Array {
 
 const slices: Int32Array = makeTables();
 
-/** From this size on, reading whole words saves more than their view costs. */
-const viewBytesMin = 512;
+/** From this size on, the platform's function saves more than its call costs. */
+const nativeBytesMin = 256;
 
-/** Looks up the four bytes of a word in the four tables from `base` on. */
-function ofWord(t: Int32Array, base: number, word: number): number {
-  return (
-    (t[base + 768 + (word & 0xff)] as number) ^
-    (t[base + 512 + ((word >>> 8) & 0xff)] as number) ^
-    (t[base + 256 + ((word >>> 16) & 0xff)] as number) ^
-    (t[base + (word >>> 24)] as number)
-  );
-}
+type Crc32c = (bytes: Uint8Array, crc: number) => number;
+let native: Crc32c | undefined;
 
-/** @param blocks a multiple of 16 bytes. */
-function overBlocks(t: Int32Array, state: number, blocks: DataView): number {
-  let c = state;
-  for (let i = 0, end = blocks.byteLength; i < end; i += 16) {
-    const rest =
-      ofWord(t, 2048, blocks.getInt32(i + 4, true)) ^
-      ofWord(t, 1024, blocks.getInt32(i + 8, true)) ^
-      ofWord(t, 0, blocks.getInt32(i + 12, true));
-    c = ofWord(t, 3072, c ^ blocks.getInt32(i, true)) ^ rest;
-  }
-  return c;
+/** Lets a faster function of the platform compute the checksums of long data. It must give the same results. */
+export function useNativeCrc32c(crc32c: Crc32c): void {
+  native = crc32c;
 }
 
 /**
@@ -59,13 +42,10 @@ function overBlocks(t: Int32Array, state: number, blocks: DataView): number {
  * @returns the new checksum, unsigned 32 bits.
  */
 export function crc32cUpdate(crc: number, bytes: Uint8Array, from = 0, to: number = bytes.length): number {
+  if (native !== undefined && to - from >= nativeBytesMin) return native(bytes.subarray(from, to), crc >>> 0);
   let c = ~crc;
   let i = from;
   const t = slices;
-  if (to - from >= viewBytesMin) {
-    i = to - ((to - from) % 16);
-    c = overBlocks(t, c, new DataView(bytes.buffer, bytes.byteOffset + from, i - from));
-  }
   const sliced = to - 7;
   while (i < sliced) {
     c ^=

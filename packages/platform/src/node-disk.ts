@@ -5,6 +5,7 @@
 import * as fs from "node:fs";
 import { performance } from "node:perf_hooks";
 import { setImmediate } from "node:timers/promises";
+import { crc32c } from "node:zlib";
 import {
   type Disk,
   DiskError,
@@ -13,6 +14,7 @@ import {
   type FileInfo,
   type FileLock,
   type OpenMode,
+  useNativeCrc32c,
 } from "@quorate/base";
 import { fsyncDirectory } from "./directory-sync.ts";
 import { diskError } from "./disk-error.ts";
@@ -25,6 +27,14 @@ import { isRootOfHost } from "./process-facts.ts";
 import { RunningOperations } from "./running-operations.ts";
 import { makeDirectories } from "./small-files.ts";
 import { finishReplacing, isReplacedName, renameOnWindows } from "./windows-files.ts";
+
+declare module "node:zlib" {
+  /** The types of Node lack it. */
+  function crc32c(data: Uint8Array, value: number): number;
+}
+
+// Each program that checks much data reads it from a disk.
+useNativeCrc32c(crc32c);
 
 /** Linux accepts at most this many buffers in one `writev`. */
 const partsPerWriteMax = 1024;
