@@ -1,5 +1,5 @@
 /**
- * Frees the buffers of a bulk transfer early.
+ * Frees the buffers of a bulk transfer early, such as a snapshot, large responses, or large requests in JSON.
  *
  * Node allocates new buffers for all data that passes a socket or a compressor. They are garbage a moment later, but their
  * objects are so small that they do not fill the young generation. So V8 finds them only with a full collection, and

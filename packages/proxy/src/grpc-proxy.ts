@@ -22,6 +22,7 @@ import {
   Port,
   TlsGate,
   type TlsPolicy,
+  onBytesPassed,
 } from "@quorate/platform";
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
@@ -171,6 +172,7 @@ class GrpcProxy {
       countedConnection,
       lastingPaths,
       observer: observerOf(settings, ports.logger),
+      onBytesPassed,
       http1: this.#http,
       receiveMessageBytesMax: requestBytesMax + 512 * 1024,
       maxConcurrentStreams: settings.concurrentStreamsMax,

@@ -57,6 +57,8 @@ export interface GrpcServerOptions {
   /** The memory of all connections together. */
   readonly memory?: MemoryPool;
   readonly observer?: GrpcServerObserver;
+  /** Told when the server is done with a large part of a response, so that the process can free such buffers early. */
+  readonly onBytesPassed?: (bytes: number) => void;
   /** Maximum number of open calls on one connection. */
   readonly maxConcurrentStreams?: number;
   /** Maximum size of a received message. */
@@ -99,6 +101,7 @@ export function toSettings(options: GrpcServerOptions): ServerSettings {
     memory: options.memory ?? new MemoryPool(largestLimits.pool),
     scheduler: options.scheduler ?? newScheduler(clock),
     observer: options.observer ?? {},
+    onBytesPassed: options.onBytesPassed ?? (() => undefined),
     maxConcurrentStreams: options.maxConcurrentStreams ?? 20_000,
     receiveMessageBytesMax,
     httpBodyBytesMax: options.httpBodyBytesMax ?? receiveMessageBytesMax,

@@ -240,3 +240,15 @@ test("no response of a write is dropped while the pool has room", () => {
   };
   expect([5000, 4990, 20].map(dropsAfter)).toEqual([false, false, true]);
 });
+
+test("a large part that several streams send counts as passed once, when the last of them is done", () => {
+  const passed: number[] = [];
+  const limiter = new GrpcResponseLimiter(new VirtualClock(), new MemoryPool(1024 * kib), (bytes) =>
+    passed.push(bytes),
+  );
+  const [part, peer] = [new Uint8Array(64 * kib), { address: "a" }];
+  for (const change of [1, 1, -1] as const) limiter.onLargePart(part, change, peer);
+  expect(passed).toEqual([]);
+  limiter.onLargePart(part, -1, peer);
+  expect(passed).toEqual([64 * kib]);
+});

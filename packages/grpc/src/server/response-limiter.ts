@@ -95,8 +95,12 @@ export class GrpcResponseLimiter implements ResponseLimiter {
   readonly #reservations: Map<CallPeer | undefined, Set<Reservation>> = new Map();
   readonly #unreserved: Map<object, number> = new Map();
   #unreservedBytes = 0;
-  /** For each large part that waits, the number of streams that send it. */
-  readonly #senders: Map<Uint8Array, number> = new Map();
+  readonly #onBytesPassed: ((bytes: number) => void) | undefined;
+  /**
+   * For each large part that waits, the number of streams that send it. A `Map` would keep the parts that it has had until
+   * the next full collection (see `IntegerMap`).
+   */
+  readonly #senders: WeakMap<Uint8Array, number> = new WeakMap();
   #savedBytes = 0;
   #newestFirstUntilMs = 0;
   /**
@@ -109,8 +113,9 @@ export class GrpcResponseLimiter implements ResponseLimiter {
   #waking = false;
   #dropped: DroppedAnswers | undefined = undefined;
 
-  constructor(clock: Clock, pool: MemoryPool) {
+  constructor(clock: Clock, pool: MemoryPool, onBytesPassed?: (bytes: number) => void) {
     this.#clock = clock;
+    this.#onBytesPassed = onBytesPassed;
     this.shares = pool.responses;
     this.#reserve = new SharedMemoryBudget(pool.reserveBytes);
   }
@@ -151,6 +156,7 @@ export class GrpcResponseLimiter implements ResponseLimiter {
     else this.#senders.set(part, senders);
     const bytes = change * part.length;
     this.onUnread(bytes, peer);
+    if (senders === 0) this.#onBytesPassed?.(part.length);
     if (before === 0 || senders === 0) return;
     this.#savedBytes += bytes;
     this.#unreadBytes -= bytes;

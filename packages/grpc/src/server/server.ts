@@ -112,7 +112,7 @@ export class GrpcServer implements PrefaceOutcome {
     this.readQueue = new SocketReadQueue(this.settings.clock);
     this.deadlines = new DeadlineWheel(this.settings.scheduler);
     const { clock, memory } = this.settings;
-    this.answers = new GrpcResponseLimiter(clock, memory);
+    this.answers = new GrpcResponseLimiter(clock, memory, this.settings.onBytesPassed);
     this.incoming = new EvictingMemoryBudget(memory.incompleteRequests, "oldest", (one) => one.refuseIncomplete());
     this.incoming.isCostly = ({ isStream }) => isStream === true;
     this.incoming.sparedBytes = memory.waitingMessagesBytes;

@@ -12,6 +12,7 @@ import {
   Port,
   TlsGate,
   type ZapLogger,
+  onBytesPassed,
 } from "@quorate/platform";
 import type { MemberUrl, ServerConfig } from "@quorate/config";
 import type { Router } from "../endpoints/router.ts";
@@ -95,6 +96,7 @@ export class ClientListeners {
       countedConnection,
       lastingPaths,
       observer: parts.observer,
+      onBytesPassed,
       ...(this.#isGrpcAlone ? {} : { http1: this.#http }),
       http2: (exchange) =>
         exchange.peer.isTls && !this.#isGrpcAlone ? router.handleHttp2(exchange) : refuseHttp(exchange),
