@@ -16,8 +16,6 @@ export class EncodedEvent {
   readonly isDeletion: boolean;
   /** The encoded `KeyValue` of the change. For a deletion, it has only the key and the revision. */
   readonly kv: Uint8Array;
-  /** Whether the encoded event may be part of a slab. Then a message needs a copy, because it can wait for long. */
-  usesSlab = false;
   /** Returns the previous row of the key. Undefined if there was none, or if it is compacted. */
   readonly #findPrevious: () => Uint8Array | undefined;
   #previous: Uint8Array | undefined | null = null;
@@ -61,10 +59,7 @@ export class EncodedEvent {
     const previous = withPrevious ? this.previous : undefined;
     const last = previous === undefined ? this.#plain : this.#withPrevious;
     if (last !== undefined && last.before === batch) return last;
-    this.usesSlab ||= batch !== undefined && batch.count >= eventsPerPart;
-    const encoded =
-      last?.encoded ?? encodeEvent(this.kv, this.isDeletion, previous, this.usesSlab ? fromSlab : ownBuffer);
-    const next = new EventBatch(batch, this, encoded);
+    const next = new EventBatch(batch, this, last?.field ?? new EventField(this, previous));
     if (previous === undefined) this.#plain = next;
     else this.#withPrevious = next;
     return next;
@@ -97,8 +92,7 @@ export class EventBatch {
   before: EventBatch | undefined;
   /** The last event. */
   readonly event: EncodedEvent;
-  /** The last event as a field of a `WatchResponse`. */
-  readonly encoded: Uint8Array;
+  readonly field: EventField;
   readonly count: number;
   readonly firstRevision: number;
   /** The size of all events as fields of a `WatchResponse`. */
@@ -112,29 +106,29 @@ export class EventBatch {
   readonly #openBytes: number;
   #openPart: Uint8Array | undefined = undefined;
 
-  constructor(before: EventBatch | undefined, event: EncodedEvent, encoded: Uint8Array) {
+  constructor(before: EventBatch | undefined, event: EncodedEvent, field: EventField) {
     this.before = before;
     this.event = event;
-    this.encoded = encoded;
+    this.field = field;
     this.count = before === undefined ? 1 : before.count + 1;
     this.firstRevision = before === undefined ? event.revision : before.firstRevision;
-    this.byteLength = encoded.length + (before === undefined ? 0 : before.byteLength);
+    this.byteLength = field.length + (before === undefined ? 0 : before.byteLength);
     this.earlierBytes = before?.event.revision === event.revision ? before.earlierBytes : (before?.byteLength ?? 0);
     const openCount = before === undefined ? 0 : before.#openCount;
     const openBytes = before === undefined ? 0 : before.#openBytes;
-    const isLarge = encoded.length >= largeEventBytes;
+    const isLarge = field.length >= largeEventBytes;
     const isFull = isLarge || openCount === eventsPerPart || openBytes >= bytesPerPart;
     const complete = before === undefined ? undefined : isFull ? before.#allParts() : before.#complete;
-    this.#complete = isLarge ? { part: encoded, before: complete } : complete;
+    this.#complete = isLarge ? { part: field.bytes, before: complete } : complete;
     this.#openCount = isLarge ? 0 : isFull ? 1 : openCount + 1;
-    this.#openBytes = isLarge ? 0 : isFull ? encoded.length : openBytes + encoded.length;
+    this.#openBytes = isLarge ? 0 : isFull ? field.length : openBytes + field.length;
     // All watchers have the previous event by now. If a part begins with it, the batches before it are not needed.
     if (before !== undefined && before.count > listedMax && openCount < 2) before.before = undefined;
   }
 
   #allParts(): PartList | undefined {
     if (this.#openCount === 0) return this.#complete;
-    this.#openPart ??= this.#openCount === 1 && !this.event.usesSlab ? this.encoded : this.#joinOpen();
+    this.#openPart ??= this.#openCount === 1 ? this.field.bytes : this.#joinOpen();
     return { part: this.#openPart, before: this.#complete };
   }
 
@@ -142,8 +136,8 @@ export class EventBatch {
     const joined = new Uint8Array(this.#openBytes);
     let at = joined.length;
     for (let batch: EventBatch | undefined = this; at > 0 && batch !== undefined; batch = batch.before) {
-      at -= batch.encoded.length;
-      joined.set(batch.encoded, at);
+      at -= batch.field.length;
+      batch.field.write(joined, at);
     }
     return joined;
   }
@@ -202,41 +196,40 @@ function putField(out: Uint8Array, from: number, tag: number, bytes: Uint8Array)
   return at + bytes.length;
 }
 
-const slabBytes = 64 * 1024;
-let slab: Uint8Array = new Uint8Array(0);
-let slabUsed = 0;
-
-const ownBuffer = (size: number): Uint8Array => new Uint8Array(size);
-
 /**
- * Allocates memory for an event of a long batch. While V8 collects garbage, each new buffer can cost milliseconds, so a
- * step must not allocate hundreds of them.
+ * An event as a field of a `WatchResponse`. Most events are written straight into a part of their batch, so that their rows
+ * are copied only once, and they need no buffer of their own.
  */
-function fromSlab(size: number): Uint8Array {
-  if (size >= largeEventBytes) return ownBuffer(size);
-  if (slabUsed + size > slab.length) {
-    slab = new Uint8Array(slabBytes);
-    slabUsed = 0;
-  }
-  slabUsed += size;
-  return slab.subarray(slabUsed - size, slabUsed);
-}
+export class EventField {
+  readonly length: number;
+  readonly #event: EncodedEvent;
+  readonly #previous: Uint8Array | undefined;
+  /** The length without the tag and the length itself. */
+  readonly #contentBytes: number;
+  #bytes: Uint8Array | undefined = undefined;
 
-function encodeEvent(
-  kv: Uint8Array,
-  isDeletion: boolean,
-  previous: Uint8Array | undefined,
-  allocate: (size: number) => Uint8Array,
-): Uint8Array {
-  const length = (isDeletion ? 2 : 0) + fieldSize(kv) + (previous === undefined ? 0 : fieldSize(previous));
-  const out = allocate(1 + varintSize(length) + length);
-  out[0] = 0x5a;
-  let at = writeVarint(out, 1, length);
-  if (isDeletion) {
-    out[at++] = 0x08;
-    out[at++] = 0x01;
+  constructor(event: EncodedEvent, previous: Uint8Array | undefined) {
+    this.#event = event;
+    this.#previous = previous;
+    this.#contentBytes =
+      (event.isDeletion ? 2 : 0) + fieldSize(event.kv) + (previous === undefined ? 0 : fieldSize(previous));
+    this.length = 1 + varintSize(this.#contentBytes) + this.#contentBytes;
   }
-  at = putField(out, at, 0x12, kv);
-  if (previous !== undefined) putField(out, at, 0x1a, previous);
-  return out;
+
+  /** The field in memory of its own, which all batches share. */
+  get bytes(): Uint8Array {
+    if (this.#bytes === undefined) this.write((this.#bytes = new Uint8Array(this.length)), 0);
+    return this.#bytes;
+  }
+
+  write(out: Uint8Array, from: number): void {
+    out[from] = 0x5a;
+    let at = writeVarint(out, from + 1, this.#contentBytes);
+    if (this.#event.isDeletion) {
+      out[at++] = 0x08;
+      out[at++] = 0x01;
+    }
+    at = putField(out, at, 0x12, this.#event.kv);
+    if (this.#previous !== undefined) putField(out, at, 0x1a, this.#previous);
+  }
 }

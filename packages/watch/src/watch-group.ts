@@ -87,7 +87,7 @@ export class WatchGroup {
    * The last row of recent keys while the history is read, so that the store need not read it again. Undefined after a
    * deletion.
    */
-  readonly #lastRows: Map<string, Uint8Array | undefined> = new Map();
+  #lastRows: Map<string, Uint8Array | undefined> = new Map();
   readonly #row: RowReader = new RowReader();
 
   constructor(feed: ChangeFeed, position: number, options: GroupOptions) {
@@ -263,8 +263,8 @@ export class WatchGroup {
       if (batch === lastBatch) continue;
       // Most watchers share their batch with the previous one.
       lastBatch = batch;
-      this.#gatheredBytes += batch.encoded.length + eventBatchBytes;
-      this.#bytesLeft -= batch.encoded.length;
+      this.#gatheredBytes += batch.field.length + eventBatchBytes;
+      this.#bytesLeft -= batch.field.length;
       this.#hasFullBatch ||= batch.count >= eventsPerBatchMax || (this.#isLive && batch.byteLength >= joiningBytesMax);
     }
     return false;
@@ -366,10 +366,10 @@ export class WatchGroup {
   #remember(key: string, row: Uint8Array | undefined): void {
     // If the reader skips puts, the last row that it has shown need not be the previous one.
     if (key.length > hashedTextMax || this.#wanted?.onlyDeletions === true) return;
-    this.#lastRows.delete(key);
-    if (row !== undefined && row.length > lastRowBytesMax) return;
-    this.#lastRows.set(key, row);
-    if (this.#lastRows.size > lastRowsMax) this.#lastRows.delete(this.#lastRows.keys().next().value as string);
+    // V8 links the tables of a map that loses and gains keys. If one of them is old, all rows survive until a full collection.
+    if (this.#lastRows.size >= lastRowsMax && !this.#lastRows.has(key)) this.#lastRows = new Map();
+    if (row !== undefined && row.length > lastRowBytesMax) this.#lastRows.delete(key);
+    else this.#lastRows.set(key, row);
   }
 
   /** Called when there is nothing more to read. */

@@ -148,7 +148,7 @@ test.each([
   expect(deletion?.batch.events.filter(({ previous }) => (previous?.length ?? 0) > value.length)).toHaveLength(count);
   // They are sent without copying them into one large message.
   expect(deletion?.batch.parts).toHaveLength(count);
-  const encoded = deletion?.batch.steps().map((step) => step.encoded) ?? [];
+  const encoded = deletion?.batch.steps().map((step) => step.field.bytes) ?? [];
   expect(Buffer.concat(deletion?.batch.parts ?? []).equals(Buffer.concat(encoded))).toBe(true);
 });
 
@@ -179,7 +179,7 @@ test("the parts of a batch contain all events in order, and each has few small e
     world.apply(...Array.from({ length: 1 + random.below(1000) }, (_, i) => ({ put: `k${i}`, value: value() })));
     world.settle();
     const { batch } = client.batches.get(id)?.at(-1) ?? {};
-    const encoded = batch?.steps().map((step) => step.encoded) ?? [];
+    const encoded = batch?.steps().map((step) => step.field.bytes) ?? [];
     const { parts = [] } = batch ?? {};
     expect(Buffer.concat(parts).equals(Buffer.concat(encoded))).toBe(true);
     expect(parts.length).toBeGreaterThanOrEqual(Math.ceil(encoded.length / 256));
