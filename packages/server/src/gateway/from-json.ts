@@ -43,13 +43,17 @@ function integerOf(field: Field, type: keyof typeof ranges, value: unknown): big
   );
 }
 
+/** `fromBase64` would skip these. */
+const spaces = [" ", "\t", "\f"];
+
+/** Takes both alphabets, also mixed, and needs no padding. Files that `base64` has written have line breaks. */
 function bytesOf(field: Field, value: unknown): Uint8Array {
-  const text = typeof value === "string" ? value : "?";
-  const isPadded = text.endsWith("=");
-  // Files that `base64` has written have line breaks.
-  const isValid = /^[\w+/-]*={0,2}$/.test(text) && (isPadded ? text.length % 4 === 0 : text.length % 4 !== 1);
-  if (isValid) return Buffer.from(text, "base64");
-  if (/[\r\n]/.test(text)) return bytesOf(field, text.replace(/[\r\n]/g, ""));
+  try {
+    if (typeof value === "string" && !spaces.some((space) => value.includes(space)))
+      return Uint8Array.fromBase64(value.replaceAll("-", "+").replaceAll("_", "/"));
+  } catch {
+    // Its message would not name the field.
+  }
   throw wrong(field, "a text in base64");
 }
 

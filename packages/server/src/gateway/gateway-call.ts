@@ -179,6 +179,7 @@ export class GatewayCall implements UnaryCall, StreamCall, HttpStreamListener, I
         Status.resourceExhausted,
       );
     }
+    server.settings.onBytesPassed(message.length);
     if (method.changes !== undefined) refuseUnknownFields({ schema: request, json, message }, txnOpsMax);
     if (this.isStream) {
       this.#parts.observer.streamReceived?.(this, message);

@@ -33,6 +33,8 @@ export class JsonError extends Error {
 const depthMax = 1000;
 /** A number with so many digits may not fit into a double. */
 const longDigits = 16;
+/** The search for the end of a text begins only at multiples of this position, because it costs as much as many bytes. */
+const searchStepBytes = 64;
 
 const quote = 0x22;
 const backslash = 0x5c;
@@ -91,7 +93,8 @@ export class JsonValues {
       let from = this.#at;
       while (this.#depth === 0 && from < chunk.length && isSpace(chunk[from] as number)) from += 1;
       const to = this.#scan(chunk, from);
-      if (this.#begun.length + to - from > this.#bytesMax) {
+      const length = this.#begun.length + to - from;
+      if (length > this.#bytesMax) {
         throw new JsonError(
           `grpc: received message larger than max (more than ${this.#bytesMax} bytes of JSON)`,
           Status.resourceExhausted,
@@ -101,7 +104,8 @@ export class JsonValues {
       if (to === chunk.length) this.#waitingBytes -= (this.#chunks.shift() as Buffer).length;
       if (to === from) continue;
       if (this.#depth === 0 && this.#begun.length === 0) return this.#parse(chunk.subarray(from, to));
-      this.#begun.append(chunk, from, to, this.#bytesMax);
+      // The final length is unknown. Unused room counts for V8's next full collection, so the limit would be a poor guess.
+      this.#begun.append(chunk, from, to, this.#depth === 0 ? length : Math.min(4 * length, this.#bytesMax));
       if (this.#depth === 0) return this.#parse(this.#begun.take());
     }
     return undefined;
@@ -114,6 +118,8 @@ export class JsonValues {
       throw new JsonError(`the request must be a JSON object, which begins with {${advice}`);
     }
     for (let at = from; at < chunk.length; at++) {
+      if (this.#isInText && at % searchStepBytes === 0) at = this.#skipToQuote(chunk, at);
+      if (at === chunk.length) break;
       const byte = chunk[at] as number;
       if (this.#isInText) {
         this.#isInText = this.#isEscaped || byte !== quote;
@@ -136,6 +142,17 @@ export class JsonValues {
       if ((byte | 0x20) === 0x7d && --this.#depth === 0) return at + 1;
     }
     return chunk.length;
+  }
+
+  /** Returns the position of the next quotation mark or the end of the chunk, and notes whether the byte there is escaped. */
+  #skipToQuote(chunk: Buffer, from: number): number {
+    const found = chunk.indexOf(quote, from);
+    const end = found < 0 ? chunk.length : found;
+    let start = end;
+    while (start > from && chunk[start - 1] === backslash) start -= 1;
+    const backslashes = end - start + (start === from && this.#isEscaped ? 1 : 0);
+    this.#isEscaped = backslashes % 2 === 1;
+    return end;
   }
 
   #parse(bytes: Buffer): object {

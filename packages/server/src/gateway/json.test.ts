@@ -1,6 +1,6 @@
 import * as api from "@quorate/api";
 import { concatBytes, runAtOnce, utf8Encode } from "@quorate/base";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { requestFromJson } from "./from-json.ts";
 import { JsonError, jsonLimitsOf, JsonValues } from "./json-values.ts";
 import { schemaOf } from "./schema.ts";
@@ -76,6 +76,23 @@ describe("cutting a stream into JSON objects", () => {
       expect(refusalOf(() => valuesOf('{} {"a":"123"}', size, 10))).toMatch(/^8 .*more than 10 bytes of JSON/);
     },
   );
+
+  test.each([1, 63, 64, 100, 1e9])(
+    "escapes are found at each position of a long text, in chunks of %i bytes",
+    (chunkBytes) => {
+      const ends = ['"}', "\\", '\\"}', "\\".repeat(70), `${"\\".repeat(70)}"}`, '"'.repeat(70)];
+      const objects = ends.flatMap((end) => Array.from({ length: 130 }, (_, at) => ({ a: "x".repeat(at) + end })));
+      expect(valuesOf(objects.map((one) => JSON.stringify(one)).join(""), chunkBytes)).toEqual(objects);
+    },
+  );
+
+  test.each([133_000, 200_000])("an object of %i bytes gets no buffer of megabytes", (bytes) => {
+    const allocate = vi.spyOn(Buffer, "allocUnsafeSlow");
+    valuesOf(JSON.stringify({ a: "x".repeat(bytes) }), 65_536);
+    const sizes = allocate.mock.calls.map(([size]) => size);
+    allocate.mockRestore();
+    expect(Math.max(...sizes)).toBeLessThan(4 * bytes);
+  });
 
   test("an object can have 1,000 levels and 200,000 items, also the second one of a stream", () => {
     const deep = (levels: number): string => `{"a":${"[".repeat(levels - 1)}${"]".repeat(levels - 1)}}`;
@@ -188,6 +205,22 @@ describe("requests in JSON", () => {
       );
     }
     for (const n of [least - 1n, most + 1n]) expect(() => requestFromJson(schema, { n: `${n}` })).toThrow(JsonError);
+  });
+
+  test("base64 may mix both alphabets, lack its padding and have line breaks, and nothing else", () => {
+    const signs = ["R", "/", "-", "=", "\n", " ", "Ł"];
+    const textsOf = (length: number): string[] =>
+      length === 0 ? [""] : textsOf(length - 1).flatMap((text) => signs.map((sign) => text + sign));
+    const others = ["+_+_", "YQ\r\n==\r\n", "YQ=\n=", "YQ\t==", "YQ\f==", "YQ\v==", "YQ\0", "YQ==YQ==", "YWJj===="];
+    const texts = [...[0, 1, 2, 3, 4].flatMap(textsOf).flatMap((text) => [text, `YWJj${text}`]), ...others];
+    const wrongOnes = texts.filter((text) => {
+      const joined = text.replace(/[\r\n]/g, "");
+      const isValid = /^([\w+/-]{4})*([\w+/-]{2}(==)?|[\w+/-]{3}=?)?$/.test(joined);
+      const encode = (): Uint8Array => requestFromJson(schemaOf("PutRequest"), { key: text });
+      if (!isValid) return refusalOf(encode) === "accepted";
+      return !Buffer.from(joined, "base64").equals(api.decodePutRequest(encode()).key);
+    });
+    expect(wrongOnes).toEqual([]);
   });
 
   test("a field in both spellings, or two alternatives of one field, exclude each other", () => {

@@ -15,7 +15,7 @@ const jsonFactor = 4 / 3;
 
 export interface ResponderParts {
   /** It has the memory budget for responses, and drops those of clients that stall. */
-  readonly server: Pick<GrpcServer, "answers" | "addReader" | "removeReader">;
+  readonly server: Pick<GrpcServer, "answers" | "addReader" | "removeReader" | "settings">;
   readonly lane: Lane;
   /**
    * The responses without a reservation. If they far exceed the budget for responses, the oldest one loses its
@@ -133,6 +133,7 @@ export class Responder implements ReadingClient {
       const body = await this.#parts.lane.run(this.#whileOpen(this.#steps(parts, bytes)));
       if (!this.#isClosed) send(body);
       this.#count(-convertingBytes);
+      this.#parts.server.settings.onBytesPassed(bytes);
     });
   }
 
