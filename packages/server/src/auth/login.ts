@@ -3,7 +3,7 @@ import type { Call, Signal } from "@quorate/base";
 import type { Requester } from "@quorate/state";
 import type { HttpCall } from "../http/http-call.ts";
 import { isCredentialHeader } from "../http/credential-headers.ts";
-import { isEmptyPassword, type Passwords } from "./passwords.ts";
+import type { Passwords } from "./passwords.ts";
 import { refuse, storedName, type Users } from "./users.ts";
 
 /** Returns the user, and the hash that the password has matched. Rejects with `KvError`. */
@@ -18,7 +18,7 @@ export async function checkPassword(
   if (!users.auth.isEnabled) throw new KvError("authNotEnabled");
   const user = users.auth.users.get(storedName(name));
   if (user?.hasNoPassword === true) throw new KvError("noPasswordUser");
-  if (user === undefined || isEmptyPassword(password) || !(await passwords.matches(password, user.hash, signal, peer)))
+  if (user === undefined || !(await passwords.matches(password, user.hash, signal, peer)))
     throw new KvError("authFailed");
   return { who: { username: user.name, authRevision: users.auth.revision }, hash: user.hash };
 }

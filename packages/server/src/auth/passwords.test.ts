@@ -1,8 +1,8 @@
 import { EventEmitter } from "node:events";
 import { SharedMemoryBudget } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
-import { expect, test, vi } from "vitest";
-import { type PasswordJob, runJob } from "./bcrypt.ts";
+import { describe, expect, test, vi } from "vitest";
+import { hashPassword, type PasswordJob, runJob } from "./bcrypt.ts";
 import { Passwords, servePasswords, startPasswordThread } from "./passwords.ts";
 
 // One mock whose content changes. Calls of `doMock` and `doUnmock` take effect later, and can overtake each other.
@@ -38,12 +38,75 @@ test("equal logins at the same time share one comparison, and idle threads end",
   for (let round = 0; round < 2; round++) {
     jobs.length = 0;
     expect(
-      await Promise.all(["right", "wrong", "right"].map((typed) => passwords.matches(typed, hash, signal))),
-    ).toEqual([true, false, true]);
+      await Promise.all(["right", "right", "wrong"].map((typed) => passwords.matches(typed, hash, signal))),
+    ).toEqual([true, true, false]);
     expect([jobs.sort(), threads.open]).toEqual([["right", "wrong"], 2]);
     await clock.advance(10_000);
     expect(threads.open).toBe(0);
   }
+});
+
+describe("a right password is remembered", () => {
+  const hash = hashPassword("right", 4);
+
+  test("a repeated login needs no comparison for five minutes, however often it comes", async () => {
+    const { passwords, clock, jobs } = setUp();
+    for (let minute = 0; minute < 5; minute++) {
+      expect([await passwords.matches("right", hash, signal), jobs.length]).toEqual([true, 1]);
+      await clock.advance(60_000);
+    }
+    expect([await passwords.matches("right", hash, signal), jobs.length]).toEqual([true, 2]);
+  });
+
+  test("a wrong password is compared each time", async () => {
+    const { passwords, jobs } = setUp();
+    for (let round = 0; round < 2; round++) expect(await passwords.matches("wrong", hash, signal)).toBe(false);
+    expect(jobs).toEqual(["wrong", "wrong"]);
+  });
+
+  test("a remembered password does not fit after a change, nor for a new user of the same name", async () => {
+    const { passwords } = setUp();
+    await passwords.matches("right", hash, signal);
+    expect(await passwords.matches("right", hashPassword("changed", 4), signal)).toBe(false);
+  });
+
+  test("a wrong password for one user leaves that of another one remembered", async () => {
+    const { passwords, jobs } = setUp();
+    await passwords.matches("right", hash, signal);
+    await passwords.matches("wrong", hashPassword("right", 4), signal);
+    await passwords.matches("right", hash, signal);
+    expect(jobs).toEqual(["right", "wrong"]);
+  });
+
+  test.each([
+    ["is wrong", "wrong", signal],
+    ["is empty", "", signal],
+    ["is cancelled", "wrong", AbortSignal.abort()],
+    ["finds no memory", "w".repeat(20_000), signal],
+  ])("a guess that %s drops the remembered password before it is answered", async (_, guess, ofGuess) => {
+    const { passwords, jobs } = setUp(10_000);
+    await passwords.matches("right", hash, signal);
+    const guessed = passwords.matches(guess, hash, ofGuess).catch(() => false);
+    expect(await Promise.all([guessed, passwords.matches("right", hash, signal)])).toEqual([false, true]);
+    expect(jobs.filter((job) => job === "right")).toHaveLength(2);
+  });
+
+  test("a right guess after a wrong one does not share the running comparison of the user's own login", async () => {
+    const { passwords, jobs } = setUp();
+    await Promise.all(["right", "wrong", "right"].map((typed) => passwords.matches(typed, hash, signal)));
+    expect(jobs.sort()).toEqual(["right", "right", "wrong"]);
+  });
+
+  test("a login is not remembered if another password was tried during its comparison", async () => {
+    const { passwords, jobs } = setUp();
+    const login = passwords.matches("right", hash, signal);
+    await passwords.matches("wrong", hash, AbortSignal.abort()).catch(() => false);
+    expect([await login, await passwords.matches("right", hash, signal), jobs]).toEqual([
+      true,
+      true,
+      ["right", "right"],
+    ]);
+  });
 });
 
 test("as many passwords wait as fit into the memory, and those of callers that gave up are skipped", async () => {

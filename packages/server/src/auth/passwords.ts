@@ -1,4 +1,15 @@
-import { createHash } from "node:crypto";
+/**
+ * Hashes and compares passwords with bcrypt, which is slow on purpose, so that nobody can try many of them.
+ *
+ * Some clients log in for each call, and the replicas of a program log in together. So a login shares the check of the
+ * previous one if it has the same password, and a right password is remembered for some minutes.
+ *
+ * That must not speed up guessing. Suppose that m1 remembers ann's password, and mallory sends a million guesses. If only
+ * the right one got a quick answer, she would not have to wait for the others. So only the last password that was tried
+ * for a user can be shared or remembered, and each other one drops it first. The price is that a client with an old
+ * password slows down the next login of the others.
+ */
+import { createHmac, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { KvError } from "@quorate/api";
 import {
@@ -16,6 +27,8 @@ import type { PasswordJob } from "./bcrypt.ts";
 const jobBytes = 4096;
 /** A thread needs about 10 MB, so it ends after this time without work. */
 const idleMs = 10_000;
+/** A right password is remembered for this time after its check. Further logins do not extend that. */
+const rememberedMs = 5 * 60_000;
 /** bcrypt ignores further bytes. */
 const passwordBytesMax = 72;
 
@@ -38,6 +51,9 @@ interface Task {
   readonly result: Promise<string | boolean>;
   settle(result: Promise<string | boolean>): void;
 }
+
+/** The last password that was tried for a hash. It is still being checked, or it was right. */
+type LastTry = { readonly digest: string } & ({ readonly task: Task } | { readonly expiry: Timer });
 
 /** @param source of a program that contains `password-thread.ts`, if that has no file of its own. */
 export async function startPasswordThread(source?: string): Promise<PasswordThread> {
@@ -70,8 +86,9 @@ export class Passwords {
   readonly #threadsMax: number;
   readonly #startThread: () => Promise<PasswordThread>;
   readonly #waiting: FairQueue<Task> = new FairQueue();
-  /** Comparisons that wait or run. The replicas of a program often log in together, with the same password. */
-  readonly #shared: Map<string, Task> = new Map();
+  /** By the stored hash. So no entry fits a changed password or a deleted user. */
+  readonly #lastTries: Map<string, LastTry> = new Map();
+  readonly #salt: Buffer = randomBytes(32);
   readonly #idle: { readonly thread: PasswordThread; readonly timer: Timer }[] = [];
   #busy = 0;
 
@@ -96,19 +113,41 @@ export class Passwords {
     return (await this.#add({ password, cost: this.#cost }, signal).result) as string;
   }
 
+  /** An empty password matches nothing. Rejects with `KvError` if too many wait. */
   async matches(password: string, hash: string, signal: Signal, peer?: CallPeer): Promise<boolean> {
-    const key = createHash("sha256")
+    const digest = createHmac("sha256", this.#salt)
       .update(JSON.stringify([password, hash]))
       .digest("base64");
-    const shared = this.#shared.get(key);
-    shared?.signals.push(signal);
-    const task = shared ?? this.#add({ password, hash }, signal, peer);
-    this.#shared.set(key, task);
-    try {
-      return (await task.result) === true;
-    } finally {
-      if (shared === undefined) this.#shared.delete(key);
+    const last = this.#lastTries.get(hash);
+    if (last?.digest === digest) {
+      if ("expiry" in last) return true;
+      last.task.signals.push(signal);
+      return (await last.task.result) === true;
     }
+    this.#forget(hash);
+    if (isEmptyPassword(password)) return false;
+    const own = { digest, task: this.#add({ password, hash }, signal, peer) };
+    this.#lastTries.set(hash, own);
+    let isRight = false;
+    try {
+      isRight = (await own.task.result) === true;
+      return isRight;
+    } finally {
+      if (this.#lastTries.get(hash) === own) {
+        this.#forget(hash);
+        if (isRight) this.#remember(hash, digest);
+      }
+    }
+  }
+
+  #remember(hash: string, digest: string): void {
+    this.#lastTries.set(hash, { digest, expiry: this.#clock.startTimer(rememberedMs, () => this.#forget(hash)) });
+  }
+
+  #forget(hash: string): void {
+    const last = this.#lastTries.get(hash);
+    if (last !== undefined && "expiry" in last) last.expiry.cancel();
+    this.#lastTries.delete(hash);
   }
 
   #add(job: PasswordJob, signal: Signal, peer?: CallPeer): Task {
@@ -155,6 +194,7 @@ export class Passwords {
   }
 
   close(): void {
+    for (const hash of this.#lastTries.keys()) this.#forget(hash);
     for (const { thread, timer } of this.#idle.splice(0)) {
       timer.cancel();
       thread.close();
