@@ -190,7 +190,7 @@ export class QuorateServer {
       // A Service may publish the address of an added pod only when it is ready. `quorate start` needs it published before.
       notReached: async () => (this.member.hasServedUnreached && config.peers === "" ? undefined : await arrival()),
       stall: () => stalls.refusal,
-      writeStall: () => this.#status.latest.writeStall,
+      writeStall: () => this.#status.writeStall,
       fileLoss: () => this.#fileLoss.whyNoWrites(),
     });
     const { clock, scheduler } = ports;

@@ -162,14 +162,20 @@ export class LocalView {
     this.#uncommitted = { commit: committed, ms: isWaiting ? this.#uncommitted.ms + options.heartbeatMs : 0 };
   }
 
+  /** Whether entries have waited so long for their commit that the status may report a write stall. */
+  get isCommitLate(): boolean {
+    const { committed, options } = this.#member;
+    const limitMs = Math.max(stalledAfter.ms, stalledAfter.electionTimeouts * options.electionMs);
+    return this.#uncommitted.commit === committed && this.#uncommitted.ms >= limitMs;
+  }
+
   /**
    * Describes a write stall, or returns an empty text. Only the leader knows which voters lack its entries. A follower
    * relies on the members' states, because its own slow disk can hold its commit index back too.
    */
   #writeStall(rows: readonly MemberHealth[], progress: readonly ProgressStatus[]): string {
-    const { committed, isLeader, options } = this.#member;
-    const limitMs = Math.max(stalledAfter.ms, stalledAfter.electionTimeouts * options.electionMs);
-    if (this.#uncommitted.commit !== committed || this.#uncommitted.ms < limitMs) return "";
+    if (!this.isCommitLate) return "";
+    const { committed, isLeader } = this.#member;
     const isAwaited = ({ id, state }: MemberHealth): boolean =>
       isLeader
         ? progress.some((one) => one.id === id && one.match <= committed)

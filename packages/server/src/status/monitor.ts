@@ -118,6 +118,11 @@ export class StatusMonitor {
     return this.#member.isLeader || this.#latest === undefined ? this.#view.status() : this.#latest;
   }
 
+  /** The field of `latest`. A leader that commits need not build its status for that. */
+  get writeStall(): string {
+    return this.#member.isLeader && !this.#view.isCommitLate ? "" : this.latest.writeStall;
+  }
+
   /** Tells whether this member has a connection to another one now. */
   isConnected(id: MemberId): boolean {
     return this.#parts.activeSince(id) > 0;

@@ -20,7 +20,9 @@ test("a leader names the voters that writes wait for, after three election timeo
   vi.spyOn(cluster.node(hung).disk, "delay").mockReturnValue(repaired);
   const put = cluster.put(leader, "k", "v");
   expect(await stallAfter(2500)).toBe("");
+  expect(view.isCommitLate).toBe(false);
   expect(await stallAfter(1000)).toMatch(new RegExp(`^${hung} answers, but .*; ${dead} is unreachable`));
+  expect(view.isCommitLate).toBe(true);
   await cluster.settle(put);
   expect(view.status().writeStall).toBe("");
 });
