@@ -15,27 +15,36 @@ const wordsFrom = 256;
 /** Compares byte strings as unsigned bytes. A prefix comes before the longer string. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = a.length < b.length ? a.length : b.length;
-  for (let i = shared < wordsFrom ? 0 : equalWordBytes(a, b, shared); i < shared; i++) {
+  if (shared >= wordsFrom && a[0] === b[0]) return compareViews(dataViewOf(a), 0, a.length, dataViewOf(b), 0, b.length);
+  for (let i = 0; i < shared; i++) {
     const difference = (a[i] as number) - (b[i] as number);
     if (difference !== 0) return difference;
   }
   return a.length - b.length;
 }
 
-/** Returns the length of the equal blocks at the start. This takes a sixth of the time that comparing bytes takes. */
-function equalWordBytes(a: Uint8Array, b: Uint8Array, shared: number): number {
-  if (a[0] !== b[0]) return 0;
-  const wordsOfA = new DataView(a.buffer, a.byteOffset, shared);
-  const wordsOfB = new DataView(b.buffer, b.byteOffset, shared);
+/** Returns a view of the same memory. */
+export const dataViewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/**
+ * Like `compareBytes`, for `a[fromA, toA)` and `b[fromB, toB)`. It skips equal blocks in a sixth of the time that their bytes
+ * would take. To create a view takes longer than most comparisons, so a sort should keep its views.
+ */
+export function compareViews(a: DataView, fromA: number, toA: number, b: DataView, fromB: number, toB: number): number {
+  const shared = Math.min(toA - fromA, toB - fromB);
   let at = 0;
   for (; at + 16 <= shared; at += 16) {
-    const first = wordsOfA.getInt32(at, true) ^ wordsOfB.getInt32(at, true);
-    const second = wordsOfA.getInt32(at + 4, true) ^ wordsOfB.getInt32(at + 4, true);
-    const third = wordsOfA.getInt32(at + 8, true) ^ wordsOfB.getInt32(at + 8, true);
-    const fourth = wordsOfA.getInt32(at + 12, true) ^ wordsOfB.getInt32(at + 12, true);
+    const first = a.getInt32(fromA + at, true) ^ b.getInt32(fromB + at, true);
+    const second = a.getInt32(fromA + at + 4, true) ^ b.getInt32(fromB + at + 4, true);
+    const third = a.getInt32(fromA + at + 8, true) ^ b.getInt32(fromB + at + 8, true);
+    const fourth = a.getInt32(fromA + at + 12, true) ^ b.getInt32(fromB + at + 12, true);
     if ((first | second | third | fourth) !== 0) break;
   }
-  return at;
+  for (; at < shared; at++) {
+    const difference = a.getUint8(fromA + at) - b.getUint8(fromB + at);
+    if (difference !== 0) return difference;
+  }
+  return toA - fromA - (toB - fromB);
 }
 
 /** Returns whether both have the same bytes. */

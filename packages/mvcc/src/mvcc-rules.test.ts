@@ -8,6 +8,7 @@ import {
   type RangeCursor,
   type RangeQuery,
   revisionKey,
+  SortOrder,
   SortTarget,
   valueOf,
 } from "./index.ts";
@@ -168,6 +169,19 @@ describe("compaction", () => {
     while (store.stepCompaction(100) !== "idle") finished.add(store.finishedCompactRevision);
     expect(finished.size).toBeLessThan(20);
     expect([store.finishedCompactRevision, store.compactedRows]).toEqual([501, 499]);
+  });
+
+  test("a range sorted by long values reads each row once, and orders them by unsigned bytes and then by key", () => {
+    const store = fresh();
+    const long = (...end: number[]): Uint8Array => Uint8Array.from([...new Uint8Array(1000).fill(7), ...end]);
+    const values = { a: long(0x80), b: long(), c: long(0x7f, 1), dd: long(0x7f), e: new Uint8Array(0), f: long(0x7f) };
+    const txn = store.begin();
+    for (const [key, value] of Object.entries(values)) txn.put(bytes(key), value, key === "dd" ? 7n : noLease);
+    txn.end();
+    const before = store.reads.bytes;
+    const { rows } = store.range({ ...all, sortTarget: SortTarget.value, sortOrder: SortOrder.ascend });
+    expect(rows.map((row) => String.fromCharCode(...decodeKeyValue(row).key)).join()).toBe("e,b,dd,f,c,a");
+    expect(store.reads.bytes - before).toBe(rows.reduce((sum, row) => sum + row.length, 0));
   });
 
   test("a list of keys reads only the rows that have a lease, also at an old revision and after a restart", () => {

@@ -1,7 +1,7 @@
-import { compareBytes, emptyBytes } from "@quorate/base";
+import { emptyBytes } from "@quorate/base";
 import { NumberColumn, WordColumn } from "./columns.ts";
 import type { KeyIndex } from "./key-index.ts";
-import { encodeKeyValue, noLease, valueOf, withoutValue } from "./key-value.ts";
+import { encodeKeyValue, noLease, withoutValue } from "./key-value.ts";
 import { KeyWalk } from "./key-walk.ts";
 import {
   filterOf,
@@ -13,13 +13,13 @@ import {
   SortTarget,
 } from "./range-query.ts";
 import type { RowReads } from "./row-reads.ts";
-import { RowCopies } from "./row-slab.ts";
+import { RowsByValue } from "./rows-by-value.ts";
 import { SortedRuns } from "./sorted-runs.ts";
 
 /** When sorting by value, this number of bytes makes a row count as one more. */
 const bytesPerWeight = 64;
 
-/** Approximate memory for a key that is being sorted, without its value. */
+/** Approximate memory for a key that is being sorted, without its row. */
 const sortedKeyBytes = 24;
 
 /** The result of one step of a cursor. */
@@ -43,13 +43,12 @@ export interface CursorHost {
   readonly compactRevision: number;
 }
 
-/** Keys to sort: columns of numbers, and the values if they are sorted by value. */
+/** Keys to sort: columns of numbers, and the rows if they are sorted by value. */
 interface SortColumns {
   readonly main: NumberColumn;
   readonly sub: WordColumn;
   readonly target: NumberColumn;
-  readonly values: Uint8Array[];
-  readonly copies: RowCopies;
+  readonly byValue: RowsByValue | undefined;
   readonly runs: SortedRuns;
 }
 
@@ -60,7 +59,7 @@ type Phase = "emit" | "gather" | "sorted" | "count" | "done";
  *
  * - In key order, the cursor reads the rows while it iterates over the index, and stops at the limit.
  * - For any other order, it first collects all matching keys, sorts them, and then reads the rows. Only an order by value
- *   needs the rows earlier.
+ *   needs the rows earlier, and keeps them.
  * - The index can count the keys at the newest revision. At an old revision, the cursor visits the rest of the range to
  *   count them.
  */
@@ -79,7 +78,6 @@ export class RangeCursor {
   #phase: Phase;
   #emitted = 0;
   #matched = 0;
-  #valueBytes = 0;
   /** The number of existing keys so far, or -1 if the index has counted them. */
   #walked: number;
   #count = 0;
@@ -133,8 +131,8 @@ export class RangeCursor {
 
   /** The memory that the cursor needs between two steps, mostly to sort the keys so far. */
   get heldBytes(): number {
-    const sorted = this.#gathered === undefined ? 0 : this.#matched * sortedKeyBytes + this.#valueBytes;
-    return sorted + this.#walk.pausedBytes;
+    const sorted = this.#gathered === undefined ? 0 : this.#matched * sortedKeyBytes;
+    return sorted + (this.#gathered?.byValue?.bytes ?? 0) + this.#walk.pausedBytes;
   }
 
   /** Whether the range has more rows than the limit. Valid when a step has returned `done`. */
@@ -213,7 +211,7 @@ export class RangeCursor {
 
   /** @param unbounded whether the caller wants the whole range in one step. */
   #gather(bytesMax: number, unbounded: boolean): void {
-    const { main, sub, target, values, copies, runs } = this.#gathered as SortColumns;
+    const { main, sub, target, byValue, runs } = this.#gathered as SortColumns;
     const { index, reads } = this.#host;
     const { records } = index;
     const lastBytes = reads.bytes + bytesMax;
@@ -224,11 +222,8 @@ export class RangeCursor {
       main.push(mainRevision);
       sub.push(records.sub(record));
       let weight = 1;
-      if (this.#target === SortTarget.value) {
-        const value = valueOf(reads.row(mainRevision, records.sub(record)));
-        values.push(copies.keep(value));
-        this.#valueBytes += value.length;
-        weight += Math.floor(value.length / bytesPerWeight);
+      if (byValue !== undefined) {
+        weight += Math.floor(byValue.add(reads.row(mainRevision, records.sub(record))) / bytesPerWeight);
       } else if (this.#target === SortTarget.version) target.push(records.version(record));
       else if (this.#target === SortTarget.create) target.push(records.createRevision(record));
       // Sorting a run is enough work for one step.
@@ -240,7 +235,7 @@ export class RangeCursor {
   }
 
   #emitSorted(bytesMax: number, rows: Uint8Array[]): void {
-    const { main, sub, runs } = this.#gathered as SortColumns;
+    const { main, sub, byValue, runs } = this.#gathered as SortColumns;
     const full = this.#limit > 0 ? this.#limit : Number.POSITIVE_INFINITY;
     let bytes = bytesMax;
     while (this.#walk.left > 0 && bytes > 0) {
@@ -249,7 +244,8 @@ export class RangeCursor {
         this.#phase = this.#walked >= 0 ? "count" : "done";
         return;
       }
-      bytes -= this.#fetch(main.at(next), sub.at(next), rows);
+      bytes -=
+        byValue === undefined ? this.#fetch(main.at(next), sub.at(next), rows) : this.#add(byValue.at(next), rows);
       this.#walk.left -= 1;
     }
   }
@@ -280,10 +276,15 @@ export class RangeCursor {
   #fetch(main: number, sub: number, rows: Uint8Array[]): number {
     const { reads } = this.#host;
     const before = reads.bytes;
-    const row = reads.row(main, sub);
+    this.#add(reads.row(main, sub), rows);
+    return reads.bytes - before;
+  }
+
+  /** @returns the size of the whole row. */
+  #add(row: Uint8Array, rows: Uint8Array[]): number {
     rows.push(this.#keysOnly ? withoutValue(row) : row);
     this.#emitted += 1;
-    return reads.bytes - before;
+    return row.length;
   }
 }
 
@@ -291,13 +292,12 @@ function gatherBy(target: SortTarget, descend: boolean): SortColumns {
   const main = new NumberColumn();
   const sub = new WordColumn();
   const column = target === SortTarget.mod ? main : new NumberColumn();
-  const values: Uint8Array[] = [];
+  const byValue = target === SortTarget.value ? new RowsByValue() : undefined;
   const sign = descend ? -1 : 1;
-  const byNumber = (a: number, b: number): number => sign * (column.at(a) - column.at(b));
-  const byValue = (a: number, b: number): number =>
-    sign * compareBytes(values[a] as Uint8Array, values[b] as Uint8Array);
-  const runs = new SortedRuns(target === SortTarget.value ? byValue : byNumber);
-  return { main, sub, target: column, values, copies: new RowCopies(), runs };
+  const runs = new SortedRuns(
+    byValue === undefined ? (a, b) => sign * (column.at(a) - column.at(b)) : (a, b) => sign * byValue.compare(a, b),
+  );
+  return { main, sub, target: column, byValue, runs };
 }
 
 function successor(key: Uint8Array): Uint8Array {
