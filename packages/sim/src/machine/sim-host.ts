@@ -1,6 +1,7 @@
 /** The `MachineHost` of one process on a simulated machine. */
 import { invariant, type Logger, type LogLevel, newScheduler } from "@quorate/base";
 import {
+  checkNoDuplicateMember,
   HostWatcher,
   type MachineExit,
   type MachineHost,
@@ -172,7 +173,14 @@ export class SimHost implements MachineHost<StartedServer> {
         node.onBooting(options);
         return options;
       },
-      start: async ({ storage }, onStop) => {
+      start: async ({ options, storage, cause }, onStop) => {
+        // A server asks for its original at each start. Here only a refused copy does, so two processes can also meet later.
+        if (storage.identity.record.refusedFor !== undefined && cause.kind !== "recovery") {
+          await checkNoDuplicateMember(options, ports, storage).catch(async (error: unknown) => {
+            await storage.close();
+            throw error;
+          });
+        }
         const member = node.startMember(storage, ports, this.#current(), (reason) => {
           if (!process.alive) return;
           node.onMemberStop(reason);

@@ -46,7 +46,8 @@ function stragglers(site: Site): StoryMachine[] {
 /** Of two machines with the directory of one member, the operator keeps the one that serves. */
 function retireDuplicates({ machines }: Site): void {
   for (const refused of machines) {
-    if (refused.isReady || !/also runs at|Keep this machine off/.test([...refused.advice].join())) continue;
+    if (refused.isReady || !/also runs at|is a copy of its data|Keep this machine off/.test([...refused.advice].join()))
+      continue;
     const serving = machines.find(({ isReady, memberName }) => isReady && memberName === refused.memberName);
     if (serving === undefined) continue;
     serving.isAbandoned = false;
@@ -63,7 +64,7 @@ async function help(site: Site, judge: Judge, machine: StoryMachine): Promise<vo
       .list()
       .find((one) => [one.name, hexId(one.id)].includes(removed))?.id;
     if (id !== undefined) await command(site, (member) => member.changes.remove(id));
-  } else if (machine.waiting === undefined && advice.includes("This member also runs at")) {
+  } else if (machine.waiting === undefined && /This member also runs at|is a copy of its data/.test(advice)) {
     // The operator has turned the other machine off.
     machine.turnOff();
     machine.nextStart = { trustCopy: true };

@@ -7,7 +7,7 @@ test.each([
   ["counts the writes of the other branch", "standby start; drill m4; keep m1", /m4: split brain.*had 2 writes/],
   [
     "names a member by its URL if both branches have its name",
-    "three start; move m1; boot m1 without m2; restart m3 m2 without m4; idle-drill m4",
+    "three start; move m1; boot m1 without m2; restart m3 m2 without m4; isolate m4; idle-drill m4",
     /m2: split brain.*--keep m2` or `quorate recover --keep http:..m4:2380`/,
   ],
 ])("the advice for a split brain %s", async (_, text, advice) => {
