@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { EntryWindow } from "./entry-window.ts";
 import { logStart, readWal, salvageWal, skipAll, Wal } from "./index.ts";
 import { bare, directory, emptyDisk, entryAt, metadata, stateAt } from "./testing/log.ts";
 
@@ -40,4 +41,30 @@ test("a salvaged WAL reads a range of its entries again, without those that were
     [2, 3, 3, 3],
   ]);
   expect([remains.terms.countAfter(13), remains.terms.get(21)]).toEqual([7, undefined]);
+});
+
+test("an opened WAL keeps its newest applied entries and all others, although it drops far older ones at once", async () => {
+  const disk = emptyDisk();
+  const options = { segmentBytes: 1_000_000 };
+  const wal = await Wal.create(disk, directory, metadata, options);
+  for (let index = 1; index <= 60; index++) {
+    wal.append(stateAt(2, index), [entryAt(index, 2, 100_000)]);
+    await wal.sync();
+  }
+  await wal.close();
+  const keptOf = async (before: number): Promise<number[]> => {
+    const opened = await Wal.open(disk, directory, logStart, { ...options, skips: { before, bytesMax: 1_000_000 } });
+    await opened.wal.close();
+    expect(opened.skipped?.last).toEqual({ index: opened.entries[0].index - 1, term: 2 });
+    return indexesOf(opened.entries);
+  };
+  expect((await keptOf(60)).slice(-4)).toEqual([57, 58, 59, 60]);
+  expect(await keptOf(15)).toEqual(Array.from({ length: 46 }, (_, at) => 15 + at));
+});
+
+test("a window keeps no applied entry while the rest of the WAL would displace it", () => {
+  const window = new EntryWindow(0, { before: 100, bytesMax: 30_000 });
+  window.followingBytes = 100_000;
+  for (let index = 1; index <= 10; index++) window.push(entryAt(index, 2, 1000), index);
+  expect(indexesOf(window.entries)).toEqual([10]);
 });

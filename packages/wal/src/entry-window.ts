@@ -28,6 +28,11 @@ export interface SkippedEntries {
 export class EntryWindow {
   /** They follow `skipped`, or else the start, without a gap. */
   readonly entries: Entry[] = [];
+  /**
+   * The bytes of the WAL that are known to follow. Entries that these will displace are left out at once, because V8 needs a
+   * full collection to free memory that was kept for a while.
+   */
+  followingBytes = 0;
   readonly #start: LogIndex;
   readonly #rule: SkipRule | undefined;
   #landmarks: Entry[] = [];
@@ -71,10 +76,12 @@ export class EntryWindow {
     entries.push(entry);
     this.#bytes += memoryOfEntry(entry);
     const rule = this.#rule;
-    if (rule === undefined || this.#bytes <= rule.bytesMax) return;
+    if (rule === undefined) return;
+    const bytesMax = this.followingBytes > 2 * rule.bytesMax ? 0 : rule.bytesMax;
+    if (this.#bytes <= bytesMax) return;
     const countMax = Math.min(rule.before - 1, commit, entry.index - 1) - this.#base;
     let count = 0;
-    for (; count < countMax && this.#bytes > rule.bytesMax / 2; count++) this.#skip(entries[count] as Entry, rule);
+    for (; count < countMax && this.#bytes > bytesMax / 2; count++) this.#skip(entries[count] as Entry, rule);
     if (count === 0) return;
     entries.splice(0, count);
     this.#base += count;

@@ -71,12 +71,17 @@ export async function openSegments(
     // are lost too.
     await Promise.all([disk.syncDirectory(directory), disk.syncDirectory(parentDirectory(directory))]);
     const replay = new Replay(from, skips);
-    const walked = walk(segments, (reader) => replay.visit(reader), onRead);
+    const tail = segments[segments.length - 1] as OpenSegment;
+    const onProgress: ReadObserver = (doneBytes, allBytes) => {
+      // Most of the last segment may be unused.
+      replay.window.followingBytes = allBytes - tail.file.size() - doneBytes;
+      onRead?.(doneBytes, allBytes);
+    };
+    const walked = walk(segments, (reader) => replay.visit(reader), onProgress);
     if (!replay.foundStart) {
       const message = `${directory}: the WAL has no record of a snapshot at index ${from.index}, term ${from.term}`;
       throw new WalError("snapshot", message);
     }
-    const tail = segments[segments.length - 1] as OpenSegment;
     if (walked.torn !== undefined || hasDataAfter(tail.file, walked.end)) await keepBroken(disk, directory, tail);
     if (!wasClosed) {
       // A failed fsync covers two segments if the WAL had just changed to the next one.

@@ -278,6 +278,7 @@ export class SegmentReader {
     if (this.#shared !== undefined && this.#shared.length < size) this.#shared = new Uint8Array(size);
     this.#chunk = this.#shared?.subarray(0, size) ?? new Uint8Array(size);
     this.#chunkAt = offset;
+    if (this.#shared === undefined) this.#file.onBytesPassed?.(size);
     const count = this.#file.readAt(this.#chunk, offset);
     if (count < size) this.#corrupt("the file became shorter while it was being read");
     return 0;
