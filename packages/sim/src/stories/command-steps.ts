@@ -10,6 +10,8 @@ import { paths, readFile, toolOn, writeFile } from "./tools.ts";
 
 /** An operation on a few small members ends within this time. */
 const operationMs = 15_000;
+/** Longer than the time for which a member must be healthy, and far shorter than `replace-after`. */
+const lingerMs = 8000;
 
 const edit = (action: "add" | "remove" | "demote", { memberName, url }: StoryMachine): MemberEdit => ({
   ...newMemberEdit(),
@@ -34,6 +36,12 @@ async function apply(
 }
 
 export const commandActions: Readonly<Record<CommandKind, StepRunner>> = {
+  // Nothing happens for a while, so the policy can act.
+  linger: async (context) => {
+    startMembers(context);
+    await context.site.sleep(lingerMs);
+    return true;
+  },
   // The machines get SIGTERM one after the other, and stay off until the next step.
   stop: async (context) => {
     startMembers(context);

@@ -38,6 +38,7 @@ export type MachineKind = (typeof machineKinds)[number];
 
 /** See `command-steps.ts`. */
 const commandKinds = [
+  "linger",
   "stop",
   "remove",
   "demote",
@@ -82,7 +83,7 @@ const stepKinds: readonly StepKind[] = [
   ...commandKinds,
 ];
 
-const machinelessKinds: readonly StepKind[] = ["wait", "grow", "grow-unreachable", "lengthen", "autoscale"];
+const machinelessKinds: readonly StepKind[] = ["wait", "linger", "grow", "grow-unreachable", "lengthen", "autoscale"];
 const copyKinds: readonly StepKind[] = ["put-back", "overwrite", "roll-back", "roll-back-silently"];
 const interruptibleKinds: readonly StepKind[] = [
   "init",
