@@ -21,7 +21,7 @@
  *   would. With `--restored`, no member is excused.
  * - *Lost:* a voter whose machine has started without its data, if the other voters are a quorum.
  */
-import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
+import { emptyBytes, equalBytes, type MemberId, noMember } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import type { Floor } from "@quorate/datadir";
 import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
@@ -77,32 +77,31 @@ export class FloorCollector {
     const newest = handshakes.reduce((a, b) => (b.applied > a.applied ? b : a));
     const longest = handshakes.reduce((a, b) => (endsBefore(endOf(a), endOf(b)) ? b : a));
     const isJoint = newest.isJoint || longest.isJoint;
+    const isMissing = (id: MemberId): boolean => id !== this.#localId && !this.#reports.has(id) && !excused.has(id);
     const missingOf = (voters: readonly MemberId[]): MemberId[] => {
       const hasQuorumWithoutLost = voters.filter((id) => lost.includes(id)).length * 2 < voters.length;
-      const isUnneeded = (id: MemberId): boolean => excused.has(id) || (hasQuorumWithoutLost && lost.includes(id));
-      const missing = voters.filter((id) => id !== this.#localId && !this.#reports.has(id) && !isUnneeded(id));
-      return !isJoint && this.#hasHalfOf(voters) ? missing.filter((id) => this.#mayLead(id, closed)) : missing;
+      const unneeded = [...(hasQuorumWithoutLost ? lost : []), ...(!isJoint && this.#hasHalfOf(voters) ? closed : [])];
+      return voters.filter((id) => isMissing(id) && !unneeded.includes(id));
     };
-    return [...new Set([newest.voters, longest.laterVoters].flatMap(missingOf))];
+    // A leader can go on for a moment after it has lost its vote, or behind a firewall that refuses this member.
+    const leaders = [...this.#reports.values()].flatMap(({ lead }) =>
+      lead !== noMember && isMissing(lead) ? lead : [],
+    );
+    return [...new Set([...[newest.voters, longest.laterVoters].flatMap(missingOf), ...leaders])];
   }
 
   /**
    * Of an even number of voters, each quorum contains one member of any half. So the reports of that half cover all
    * committed entries. Copies and empty directories do not count for it.
+   *
+   * But a leader that still runs counts the acknowledgements that the copy has forgotten. Suppose that the leader m1 and
+   * the original m2 have the removal of m4, and then a write. m3 and m4 report logs without them. m1 then commits both
+   * with m4, while m3 gets only the removal. m3 and the copy would be a quorum of three voters, and lack the write.
    */
   #hasHalfOf(voters: readonly MemberId[]): boolean {
     const reports = voters.flatMap((id) => this.#reports.get(id) ?? []);
     const sure = reports.filter((handshake) => handshake.fence === undefined && !isEmpty(handshake));
     return voters.length % 2 === 0 && sure.length >= voters.length / 2;
-  }
-
-  /**
-   * A running leader still counts the acknowledgements that the copy has forgotten. Suppose that the leader m1 and the
-   * original m2 have the removal of m4, and then a write. m3 and m4 report logs without them. m1 then commits both with
-   * m4, while m3 gets only the removal. m3 and the copy would be a quorum of the three voters, and lack the write.
-   */
-  #mayLead(id: MemberId, closed: readonly MemberId[]): boolean {
-    return !closed.includes(id) || this.#reports.values().some(({ lead }) => lead === id);
   }
 
   hasReported(id: MemberId): boolean {

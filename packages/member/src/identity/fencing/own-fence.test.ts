@@ -20,6 +20,7 @@ const handshake = (id: MemberId, more: Partial<Handshake> = {}): Handshake =>
   ({
     id,
     term: 4,
+    lead: 0n,
     commit: 15,
     commitTerm: 3,
     applied: 0,
@@ -296,6 +297,16 @@ describe("the fence", () => {
     for (const id of [m2, m3]) fence.onReport(handshake(id, { voters, lead }), true, false);
     await reconcile();
     expect(fence.isUp).toBe(staysUp);
+  });
+
+  test("a copy waits for a removed leader as long as a voter follows it", async () => {
+    const { fence, reconcile } = await started(copy);
+    for (const id of [m2, m3]) fence.onReport(handshake(id, { lead: id === m2 ? 4n : 0n }), true, false);
+    await reconcile();
+    expect(fence.isUp).toBe(true);
+    fence.onReport(handshake(m2), false, false);
+    await reconcile();
+    expect(fence.isUp).toBe(false);
   });
 
   test.each([
