@@ -18,7 +18,7 @@ const layers = [
   ["server", "proxy", "doctor", "backup"],
   ["daemon"],
   ["console", "hosted"],
-  ["cli", "sim", "crash", "history"],
+  ["cli", "sim", "crash", "explore", "history"],
 ];
 const lower = [];
 for (const layer of layers) {

@@ -1,6 +1,8 @@
 export type { ApplyListener } from "./applying/applier.ts";
 export { shutdownLimits } from "./controllers/policy/shutdown-limits.ts";
 export { provisionalVersion } from "./controllers/versions/cluster-version-monitor.ts";
+export { OwnFence } from "./identity/fencing/own-fence.ts";
+export { conflictOf } from "./identity/handshake/conflict.ts";
 export {
   covers,
   hasDivergentWrites,
@@ -9,6 +11,7 @@ export {
   runsStart,
   shareMachine,
 } from "./identity/handshake/divergence.ts";
+export { votersAfter } from "./identity/handshake/own-handshake.ts";
 export { branchOutcomeOf, isRecoverySplit } from "./identity/split-brain/decide.ts";
 export { keysText, writesText } from "./identity/split-brain/divergent-writes.ts";
 export { silentMemberListener } from "./listener.ts";

@@ -65,7 +65,8 @@ export function peersWith(context: CoreContext, { id, disk }: Handshake): Record
   return { ...Object.fromEntries(kept), [hexId(id)]: disk };
 }
 
-function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): MemberId[] {
+/** See `Handshake.laterVoters`. */
+export function votersAfter(voters: readonly MemberId[], entries: readonly Entry[]): MemberId[] {
   const later = new Set(voters);
   for (const { type, data } of entries) {
     if (type === EntryType.confChangeV2) {
