@@ -103,8 +103,9 @@ export function simulateKeep(site: Site, judge: Judge, how: CommandRun, member: 
     const keys = leaving.flatMap(({ divergentWrites }) => divergentWrites?.keys ?? []);
     const dropped = [...new Set(keys)].sort((a, b) => a.localeCompare(b, "en", { numeric: true })).join(", ");
     const jump = recovery === undefined ? "no jump" : "a jump";
-    site.report(`recover --keep ${member}: ${jump} of the revision, and drops ${dropped || "no write"}`);
     const survivors = site.machines.filter((one) => kept.some(({ url }) => url === one.url));
+    const branch = survivors.map(({ name }) => name).join(", ");
+    site.report(`recover keeps ${branch}: ${jump} of the revision, and drops ${dropped || "no write"}`);
     const isKept = (key: string): boolean => survivors.some(({ past }) => past.writes.includes(key));
     const shown = leaving.flatMap(({ handshake, divergentWrites }) => {
       const held = site.machines.find(({ url }) => handshake.peerUrls.includes(url))?.past.writes ?? [];

@@ -5,7 +5,11 @@ const columnsMax = 120;
 export const listed = (names: Iterable<string>): string =>
   [...names].sort((a, b) => a.localeCompare(b, "en", { numeric: true })).join(", ");
 
-/** Returns the text without the IDs, times and schemes, which depend on the seed or say nothing. */
+/** The member that answers first becomes the witness of a refusal. */
+const witness =
+  /(Each of )?\bm\d+(, m\d+)*(?= (belongs to|has met a copy|has a quorum without|has a member with|has removed|knows|knew|cannot reach|confirms|has these machines)\b)/g;
+
+/** Returns the text without its IDs, times and witnesses, which depend on the run, and with hosts in the place of URLs. */
 export const plain = (text: string): string =>
   text
     .replaceAll(/\b[\da-f]{12,16} \((\w+)\)/g, "$1")
@@ -13,12 +17,11 @@ export const plain = (text: string): string =>
     .replaceAll(/-\d{13}\b/g, "-TIME")
     .replaceAll(/\b[\da-f]{12,16}\b/g, "ID")
     .replaceAll(/(\b\w+) at http:\/\/\1:2380/g, "$1")
-    .replaceAll(/http:\/\/(\w+):23\d\d/g, "$1");
+    .replaceAll(/http:\/\/(\w+):23\d\d/g, "$1")
+    .replaceAll(witness, "another member");
 
-/** The member that answers first becomes the witness of a refusal. */
-const witness =
-  /(Each of )?\bm\d+(, m\d+)*(?= (belongs to|has met a copy|has a quorum without|has a member with|has removed|knows|knew|cannot reach|confirms)\b)/g;
-
+/** Whether a member has stored entries of its own before its stop is a matter of milliseconds. */
+const laterEntries = / Its log has \d+ later entr[^.]*\./;
 const adviceStart = /^(if|to|start|stop|run|keep|before|otherwise|remove|move|check|--data-dir \/data may)\b/i;
 const remedies =
   /quorate(?:ctl|utl)? (?:--endpoints \S+ )?(?:member \w+|recover --keep|recover|init|join|doctor|salvage)|--(?:rejoin|trust-copy|force-new-cluster|bootstrap-with-majority|initial-advertise-peer-urls)|member remove|move [^.]*?away/g;
@@ -28,7 +31,7 @@ export function gistOf(message: string): string {
   const sentences = [
     ...new Set(
       plain(message)
-        .replaceAll(witness, "another member")
+        .replace(laterEntries, "")
         .split(/(?<=[.;]) /),
     ),
   ];
@@ -51,8 +54,9 @@ export function wrapped(line: string): string[] {
 export function actOfProcess(event: string): string | undefined {
   const [, what, why = ""] =
     /^(does not start|stops serving|stops|chooses its settings again): (.*)/s.exec(event) ?? [];
-  // The warning before such a restart says what it is for.
-  return what === undefined || why === "it starts again to rejoin" ? undefined : `${what}: ${gistOf(why)}`;
+  // The acts around such a restart say what it is for.
+  const isRestart = why === "it starts again to rejoin" || why === "the data directory must be read again";
+  return what === undefined || isRestart ? undefined : `${what}: ${gistOf(why)}`;
 }
 
 /** Parts of the warnings that an outcome leaves out. */
