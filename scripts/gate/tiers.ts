@@ -93,6 +93,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/e2e/stopping.test.ts",
     "tests/e2e/tls.test.ts",
     "tests/e2e/wildcard-address.test.ts",
+    "tests/explore/scopes.test.ts",
     "tests/interop/clients/progress.test.ts",
     "tests/interop/clients/removed-member.test.ts",
     "tests/interop/clients/revoked-watches.test.ts",

@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { errorText } from "@quorate/base";
 import { type NamedScope, scopeNamed, scopes } from "./scopes.ts";
 import { searchScope } from "./search/search.ts";
-import { replayStory } from "./search/story.ts";
+import { linesOfStory, replayStory } from "./search/story.ts";
 
 const usage = `usage: npm run explore -- [SCOPE…] [options]
 
@@ -47,10 +47,12 @@ function parseExploreArguments(args: string[]): ExploreRequest | undefined {
   const lacksFencing = values["without-fencing"] === true;
   const unaffected = named.find(({ loss }) => lacksFencing && loss === undefined);
   if (unaffected !== undefined) throw new RangeError(`--without-fencing has no effect in the scope ${unaffected.name}`);
+  const story = values.replay === undefined ? undefined : readFileSync(values.replay, "utf8");
+  if (story !== undefined && linesOfStory(story).length === 0) throw new RangeError(`${values.replay} has no step`);
   return {
     chosen: named.map((scope) => ({ ...scope, lacksFencing })),
     sample: values.sample === undefined ? undefined : Number(values.sample),
-    story: values.replay === undefined ? undefined : readFileSync(values.replay, "utf8"),
+    story,
   };
 }
 

@@ -74,12 +74,15 @@ export type ReplayResult =
   /** The code does not send that request or answer, or the step leaves the scope. */
   | { readonly kind: "impossible"; readonly step: string };
 
+/** Returns the steps of a story, without comments and empty lines. */
+export const linesOfStory = (story: string): string[] =>
+  story.split("\n").flatMap((line) => line.replace(/#.*/, "").trim() || []);
+
 /** Runs a story on the unchanged code, and then lets each quorum go on. */
 export function replayStory(scope: Scope, story: string): ReplayResult {
   const steps = new ClusterSteps(scope, new InputKeeper(scope));
   let row = steps.first;
-  for (const line of story.split("\n").map((text) => text.replace(/#.*/, "").trim())) {
-    if (line === "") continue;
+  for (const line of linesOfStory(story)) {
     const step = steps.from(row).find((one) => clusterStepText(one) === line);
     if (step === undefined) return { kind: "impossible", step: line };
     row = step.next;
