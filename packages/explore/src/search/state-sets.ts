@@ -166,8 +166,8 @@ export function* rowsIn(
 ): Generator<number[], undefined> {
   const barren = new Set<StateSet>();
   function* ends(from: StateSet): Generator<number[], undefined> {
-    if (from.values.length === 0) return void (yield []);
-    if (barren.has(from)) return;
+    if (from.values.length === 0) yield [];
+    if (from.values.length === 0 || barren.has(from)) return;
     let isBarren = true;
     for (const [at, value] of from.values.entries()) {
       if (!fits(from.level, value)) continue;
