@@ -1,7 +1,23 @@
-/** Growing lists of numbers, stored in chunks. They grow without copying, and need no object for each number. */
+/** Growing lists of numbers, stored in chunks. They need no object for each number, and copy only their first chunk. */
 
 const shift = 12;
 const mask: number = (1 << shift) - 1;
+/** The first chunk begins with this length and grows by this factor, because a lock sorts only a few keys in each call. */
+const firstLength = 8;
+
+/** Returns the chunk for the item at `index`, which follows the last one. */
+function chunkFor<T extends Float64Array | Uint32Array>(
+  chunks: T[],
+  index: number,
+  Chunk: new (length: number) => T,
+): T {
+  const chunk = chunks[index >>> shift];
+  if (chunk !== undefined && (index & mask) < chunk.length) return chunk;
+  const grown = new Chunk(Math.min(Math.max(1, index) * firstLength, 1 << shift));
+  if (chunk !== undefined) grown.set(chunk);
+  chunks[index >>> shift] = grown;
+  return grown;
+}
 
 /** A list of safe integers. */
 export class NumberColumn {
@@ -9,9 +25,7 @@ export class NumberColumn {
   length = 0;
 
   push(value: number): void {
-    const chunk = this.length >>> shift;
-    if (chunk === this.#chunks.length) this.#chunks.push(new Float64Array(1 << shift));
-    (this.#chunks[chunk] as Float64Array)[this.length & mask] = value;
+    chunkFor(this.#chunks, this.length, Float64Array)[this.length & mask] = value;
     this.length += 1;
   }
 
@@ -26,9 +40,7 @@ export class WordColumn {
   length = 0;
 
   push(value: number): void {
-    const chunk = this.length >>> shift;
-    if (chunk === this.#chunks.length) this.#chunks.push(new Uint32Array(1 << shift));
-    (this.#chunks[chunk] as Uint32Array)[this.length & mask] = value;
+    chunkFor(this.#chunks, this.length, Uint32Array)[this.length & mask] = value;
     this.length += 1;
   }
 

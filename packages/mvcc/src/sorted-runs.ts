@@ -9,8 +9,7 @@ const runWeight = 1024;
 export class SortedRuns {
   readonly #compare: (a: number, b: number) => number;
   readonly #runs: Uint32Array[] = [];
-  #filling: Uint32Array | undefined;
-  #filled = 0;
+  #filling: number[] = [];
   /** Weight of the items in `#filling`. */
   #weight = 0;
   #added = 0;
@@ -29,8 +28,7 @@ export class SortedRuns {
    * @param weight 1, or more if comparing this item takes longer.
    */
   add(weight = 1): boolean {
-    this.#filling ??= new Uint32Array(runWeight);
-    this.#filling[this.#filled++] = this.#added++;
+    this.#filling.push(this.#added++);
     this.#weight += weight;
     if (this.#weight < runWeight) return false;
     this.#closeRun();
@@ -52,14 +50,11 @@ export class SortedRuns {
   }
 
   #closeRun(): void {
-    if (this.#filling === undefined) return;
-    const run = this.#filling.slice(0, this.#filled);
-    const compare = this.#compare;
-    run.sort((a, b) => compare(a, b) || a - b);
+    if (this.#filling.length === 0) return;
+    const run = new Uint32Array(this.#filling.sort(this.#compare));
     this.#next.push(0);
     this.#siftUp(this.#heap, this.#heap.length, this.#runs.push(run) - 1);
-    this.#filling = undefined;
-    this.#filled = 0;
+    this.#filling = [];
     this.#weight = 0;
   }
 
