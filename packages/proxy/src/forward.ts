@@ -4,6 +4,7 @@ import { type Call, copyBytes, type StreamCall, type UnaryCall } from "@quorate/
 import { failCall, signalOf } from "@quorate/calls";
 import { type CallerRequest, type CallerStream, failureOf, type Repeat } from "@quorate/client";
 import { smallMessageBytes } from "@quorate/grpc";
+import { onBytesPassed } from "@quorate/platform";
 import type { Converted } from "./message-parts.ts";
 import { metadataOf, type ProxyContext } from "./context.ts";
 
@@ -68,6 +69,7 @@ export function forward(context: ProxyContext, call: UnaryCall, options: Forward
   };
   const answer = (response: Uint8Array): void => {
     onEnd?.(true);
+    onBytesPassed(message.length);
     respond(context, call, response, convert);
   };
   const request = requestOptions(context, call, signal);

@@ -57,7 +57,7 @@ export interface GrpcServerOptions {
   /** The memory of all connections together. */
   readonly memory?: MemoryPool;
   readonly observer?: GrpcServerObserver;
-  /** Told when the server is done with a large part of a response, so that the process can free such buffers early. */
+  /** Told when the server is done with parts of a large response, so that the process can free such buffers early. */
   readonly onBytesPassed?: (bytes: number) => void;
   /** Maximum number of open calls on one connection. */
   readonly maxConcurrentStreams?: number;

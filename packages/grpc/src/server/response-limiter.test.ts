@@ -252,3 +252,13 @@ test("a large part that several streams send counts as passed once, when the las
   limiter.onLargePart(part, -1, peer);
   expect(passed).toEqual([64 * kib]);
 });
+
+test("a response of many small parts counts as passed when it has been sent", () => {
+  let passed = 0;
+  const setup = new ServerSetup({ onBytesPassed: (bytes) => void (passed += bytes) });
+  setup.server.unary(greedy, (call) => call.respond(Array.from({ length: 40 }, () => new Uint8Array(kib))));
+  const peer = neverReads(setup, 1);
+  expect(passed).toBe(0);
+  peer.send(frame(FrameType.windowUpdate, 0, 1, uint32(64 * kib)));
+  expect(Math.round(passed / kib)).toBe(40);
+});

@@ -256,6 +256,8 @@ export class ServerSession extends Http2Session {
   }
 
   override onUnread(change: number): void {
+    // Small parts are copied for each connection, so it does not matter whether streams share them.
+    if (change < 0) this.server.settings.onBytesPassed(-change);
     this.#unreadBytes += change;
     this.server.answers.onUnread(change, this.peer);
   }
