@@ -3,7 +3,7 @@ import { becomeProgram } from "./lib/program.mjs";
 import { setup } from "./setup.mjs";
 
 const usage = `usage: npm run bench -- [--quick] [options]
-       npm run bench -- --faults | --bounds | --light | --overload | --busy | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --slow-join | --large | --export | --standby | --lifecycle | --usage | --library [options]
+       npm run bench -- --faults | --bounds | --light | --overload | --costs | --methods | --busy | --turns | --growth | --aged | --sizes | --proxy | --backup | --agent | --replace | --slow-join | --large | --export | --standby | --lifecycle | --usage | --library [options]
 
 docs/internals/benchmarks.md describes the method, and what each of these measures.
 
@@ -15,6 +15,7 @@ docs/internals/benchmarks.md describes the method, and what each of these measur
   --members 1                 the number of voters for --large
   --keys N, --kills N, --points 10000,100000
                               smaller or larger measurements
+  --scale 10                  multiplies the sizes of --costs, --light and --overload, and the calls of --methods
   --flags --pre-vote=true     flags for all servers
   --node-options=--max-semi-space-size=8
                               options of Node for Quorate's members
@@ -58,6 +59,18 @@ With --overload, compared with etcd 3.7:
   start             the CPU of a new member until its first put
   handshakes        the CPU for a new connection with mutual TLS
   ceiling           the leader's CPU for a request of 1,000 clients: Quorate's main thread, and all threads of etcd
+
+With --costs, compared with etcd 3.7:
+
+  replay-pods       a watch replays 20,000 events of 4 kB with prev_kv
+  replay-small      the same with values of 256 bytes
+  login             a client logs in again and again
+  put-pods          64 clients put 8 kB
+  json-put          a client puts 100 kB as JSON
+  health            a client calls /health at three members
+  sorted            a client reads 1,000 keys, sorted by value
+
+With --methods, --only takes the names of services and methods, such as Lease or Range.
 
 With --busy, three warm members get 100 puts per second, of 1 kB and then of 50 kB:
 

@@ -73,6 +73,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/backup/commands.test.ts",
     "tests/backup/disagreements.test.ts",
     "tests/bench/bench.test.ts",
+    "tests/bench/calls/methods.test.ts",
     "tests/bench/failed-calls.test.ts",
     "tests/e2e/absent-member.test.ts",
     "tests/e2e/admission.test.ts",

@@ -9,6 +9,7 @@ import { runBackup } from "./backup.ts";
 import { runBounds } from "./bounds/run.ts";
 import { busyWorkloads } from "./busy-host.ts";
 import { costWorkloads } from "./calls/costs.ts";
+import { runMethods } from "./calls/methods.ts";
 import { runExport } from "./export.ts";
 import { runFaults } from "./faults/run.ts";
 import { runGrowth } from "./growth.ts";
@@ -29,6 +30,7 @@ import {
   readStandardOptions,
   readProxyOptions,
   readLargeOptions,
+  readMethodOptions,
   readReplaceOptions,
   readSizeOptions,
   readTurnOptions,
@@ -78,6 +80,7 @@ function otherBench(values: Values): (() => Promise<readonly object[]>) | undefi
   if (values["light"] === true) return () => runLight(readLightOptions(values, lightWorkloads));
   if (values["overload"] === true) return () => runLight(readLightOptions(values, overloadWorkloads));
   if (values["costs"] === true) return () => runLight(readLightOptions(values, costWorkloads));
+  if (values["methods"] === true) return () => runMethods(readMethodOptions(values));
   if (values["busy"] === true) return () => runLight(readLightOptions(values, busyWorkloads));
   if (values["faults"] === true) return () => runFaults(readFaultOptions(values));
   if (values["proxy"] === true) return () => runProxies(readProxyOptions(values));

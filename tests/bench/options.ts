@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { serverCommand } from "../support/index.ts";
 import type { BackupOptions } from "./backup.ts";
 import { type BoundOptions, boundParts } from "./bounds/run.ts";
+import type { MethodOptions } from "./calls/methods.ts";
 import type { FaultOptions } from "./faults/run.ts";
 import type { ProxyOptions } from "./proxy.ts";
 import type { ReplaceOptions } from "./replace.ts";
@@ -46,6 +47,7 @@ export function readValues(): Values {
       overload: { type: "boolean", default: false },
       faults: { type: "boolean", default: false },
       costs: { type: "boolean", default: false },
+      methods: { type: "boolean", default: false },
       busy: { type: "boolean", default: false },
       proxy: { type: "boolean", default: false },
       growth: { type: "boolean", default: false },
@@ -195,6 +197,14 @@ export function readFaultOptions(values: Values): FaultOptions {
   };
 }
 
+const scaleOf = (values: Values): number => Number(values["scale"] ?? (values["quick"] === true ? 0.1 : 1));
+
+/** Reads the options of `--methods`. */
+export function readMethodOptions(values: Values): MethodOptions {
+  const { rounds, servers, nodeOptions } = readOwnClientsOptions(values);
+  return { rounds, servers, nodeOptions, only: list(textOf(values["only"])), scale: scaleOf(values) };
+}
+
 /** Reads the options of `--light`, `--overload`, `--costs` and `--busy`. */
 export function readLightOptions<Table extends object>(
   values: Values,
@@ -203,13 +213,8 @@ export function readLightOptions<Table extends object>(
   const all = Object.keys(table);
   const unknown = list(textOf(values["only"]))?.find((name) => !all.includes(name));
   if (unknown !== undefined) throw new Error(`--only ${unknown}: choose from ${all.join(", ")}`);
-  const { quick, ...shared } = readOwnClientsOptions(values);
-  return {
-    ...shared,
-    workloads: table,
-    only: chosen(all, values),
-    scale: Number(values["scale"] ?? (quick ? 0.1 : 1)),
-  };
+  const { rounds, servers, flags, nodeOptions } = readOwnClientsOptions(values);
+  return { rounds, servers, flags, nodeOptions, workloads: table, only: chosen(all, values), scale: scaleOf(values) };
 }
 
 export function readStandardOptions(values: Values): StandardOptions {

@@ -3,6 +3,7 @@ import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
 import { bundleProgram } from "../../scripts/lib/program.mjs";
 import { testSeed, realBinary, runProgram } from "../support/index.ts";
+import { costWorkloads } from "./calls/costs.ts";
 import { lightWorkloads } from "./light/workloads.ts";
 import { standardWorkloads } from "./standard/workloads.ts";
 import { ownClientsWorkloads } from "./own-clients/run.ts";
@@ -20,6 +21,8 @@ test.skipIf(realBinary("benchmark") === undefined).each([
   // At a low priority, the loops do not starve other tests.
   ["mistyped-add", ["--faults"]],
   ["nice-loops", ["--busy"]],
+  [oneOf(Object.keys(costWorkloads)), ["--costs"]],
+  [oneOf(["Txn", "Watch", "LeaseRevoke", "Lock", "Election", "Cluster", "RoleGet"]), ["--methods"]],
 ])("a short round of the benchmark %s measures etcd and Quorate", { timeout: timeoutMs }, async (workload, flags) => {
   const args = [program, "--quick", "--servers=etcd-3.7,quorate", `--only=${workload}`, ...flags];
   const { code, stdout, stderr } = await runProgram(process.execPath, args, { timeoutMs });

@@ -68,6 +68,18 @@ export function threadMicrosOf(pids: readonly number[]): number {
   return stats.reduce((sum, stat) => sum + Number.parseInt(stat) / 1000, 0);
 }
 
+/** Returns a function that reads the exact CPU time of a process since this call. A thread that has ended adds nothing. */
+export function startThreadMeter(pid: number): () => number {
+  const read = (): (readonly [string, number])[] =>
+    readdirSync(`/proc/${pid}/task`).flatMap((thread) =>
+      unlessEnded(() => [readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8")]).map(
+        (stat) => [thread, Number.parseInt(stat) / 1000] as const,
+      ),
+    );
+  const before = new Map(read());
+  return () => read().reduce((sum, [thread, micros]) => sum + micros - (before.get(thread) ?? 0), 0);
+}
+
 export function mainThreadMicrosOf(pid: number): number {
   return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8")) / 1000;
 }

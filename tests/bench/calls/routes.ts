@@ -21,7 +21,7 @@ export interface SendOptions {
 /** Returns the last response. Rejects if the call fails. */
 export type Send = (path: MethodPath, request: Json, options?: SendOptions) => Promise<Json>;
 
-const timeoutMs = 300_000;
+const timeoutMs = 30_000;
 
 export const base64 = (bytes: string | Uint8Array): string => Buffer.from(bytes).toString("base64");
 
