@@ -83,11 +83,23 @@ export class FloorCollector {
       const unneeded = [...(hasQuorumWithoutLost ? lost : []), ...(!isJoint && this.#hasHalfOf(voters) ? closed : [])];
       return voters.filter((id) => isMissing(id) && !unneeded.includes(id));
     };
-    // A leader can go on for a moment after it has lost its vote, or behind a firewall that refuses this member.
-    const leaders = [...this.#reports.values()].flatMap(({ lead }) =>
-      lead !== noMember && isMissing(lead) ? lead : [],
-    );
-    return [...new Set([...[newest.voters, longest.laterVoters].flatMap(missingOf), ...leaders])];
+    return [...new Set([...[newest.voters, longest.laterVoters].flatMap(missingOf), ...this.#unconfirmed(excused)])];
+  }
+
+  /**
+   * A follower can get further entries after its report, which its leader commits with a forgotten acknowledgement. That
+   * leader may have lost its vote, or sit behind a firewall that refuses the copy. It may also crash before its own fsync.
+   * So such a report counts only if the leader reports that it still leads.
+   *
+   * @returns the leaders that have not reported, and the followers of those that no longer lead.
+   */
+  #unconfirmed(excused: ReadonlySet<MemberId>): MemberId[] {
+    return [...this.#reports.values()].flatMap(({ id, lead }) => {
+      if (lead === noMember || lead === this.#localId || excused.has(lead)) return [];
+      const ofLeader = this.#reports.get(lead);
+      if (ofLeader === undefined) return lead;
+      return ofLeader.lead === lead ? [] : id;
+    });
   }
 
   /**

@@ -299,6 +299,20 @@ describe("the fence", () => {
     expect(fence.isUp).toBe(staysUp);
   });
 
+  test.each([
+    ["still leads", m3, false],
+    ["no longer leads", 0n, true],
+  ])("a copy needs a newer report of a follower only if its leader has ended: it %s", async (_what, lead, staysUp) => {
+    const { fence, reconcile } = await started(copy);
+    fence.onReport(handshake(m2, { lead: m3 }), true, false);
+    fence.onReport(handshake(m3, { lead }), true, false);
+    await reconcile();
+    expect(fence.isUp).toBe(staysUp);
+    fence.onReport(handshake(m2), false, false);
+    await reconcile();
+    expect(fence.isUp).toBe(false);
+  });
+
   test("a copy waits for a removed leader as long as a voter follows it", async () => {
     const { fence, reconcile } = await started(copy);
     for (const id of [m2, m3]) fence.onReport(handshake(id, { lead: id === m2 ? 4n : 0n }), true, false);
