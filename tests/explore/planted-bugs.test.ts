@@ -28,8 +28,8 @@ const bugs = [
   ["replace-with-put", "outgoing-half-ignored", lost],
   ["add-again-large", "vote-for-a-shorter-log", lost],
   ["late-message-large", "old-vote-counts", twoLeaders],
-  ["snapshot-large", "match-after-snapshot-sent", lost],
-  ["rolled-back-large", "vote-floor-not-stored", lost],
+  ["snapshot-large", "snapshot-keeps-members", "but has applied the voters"],
+  ["rolled-back-large", "copy-trusts-outdated-report", lost],
   ["rolled-back-among-four", "copy-ignores-running-leader", lost],
 ];
 

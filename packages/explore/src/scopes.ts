@@ -32,7 +32,7 @@ export const scopes: readonly NamedScope[] = [
   { name: "late-message", size: "small", ...lateMessage },
   { name: "snapshot", size: "small", ...snapshot },
   { name: "wiped", size: "small", ...three, puts: 1, crashes: 0, loss: "wiped" },
-  { name: "rolled-back", size: "small", ...rolledBack, proposers: [1] },
+  { name: "rolled-back", size: "small", ...rolledBack },
 
   { name: "grow-large", size: "large", ...grow, terms: 2, puts: 1 },
   { name: "shrink-large", size: "large", ...shrink, puts: 1 },
@@ -41,7 +41,7 @@ export const scopes: readonly NamedScope[] = [
   { name: "add-again-large", size: "large", ...three, plans: [["remove m3", "add m3"]], puts: 1 },
   { name: "late-message-large", size: "large", ...lateMessage, plans: [["remove m3"]], proposers: [1] },
   { name: "snapshot-large", size: "large", ...snapshot, puts: 1 },
-  { name: "rolled-back-large", size: "large", ...rolledBack, crashes: 1, proposers: [1] },
+  { name: "rolled-back-large", size: "large", ...rolledBack, crashes: 1 },
   {
     name: "rolled-back-among-four",
     size: "large",

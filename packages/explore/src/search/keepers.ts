@@ -36,22 +36,24 @@ export const constantKeys: readonly string[] = [
 /**
  * Keeps all fields of a member. That needs a bundle in which private fields are plain ones (`scripts/lib/open-fields.mjs`).
  *
- * Two members are one state if they are equal in every field but three:
+ * Two members are one state if they are equal in every field but four:
  *
  * - `OutputBatches.#lastToken` and `EntryLog.#rewrites` count batches and replaced logs. The core only compares them with
  *   the values that a waiting batch has taken from them. So they begin again at 0 while no batch waits.
  * - `RoleMachine.#ledTerm` is read only by `isTransferring`, which neither the core nor the search calls.
+ * - `OwnFence.#logThrottle` limits a warning that comes only after some time, and no time passes.
  */
 export class FieldKeeper implements Keeper {
   readonly #texts: ObjectTexts = new ObjectTexts(constantKeys);
 
   save(member: ExploredMember): string {
-    const { raw, unsynced } = member.host;
+    const { fence, raw, unsynced } = member.host;
     if (!("$batches" in raw))
       throw new TypeError("the search cannot read private fields; start it with npm run explore");
     const { $batches, $node, $roles } = raw as unknown as OpenNode;
     if ((unsynced?.length ?? 0) === 0) $batches.$lastToken = $node.log.$rewrites = 0;
     $roles.$ledTerm = undefined;
+    if (fence !== undefined) Object.assign(fence, { $logThrottle: undefined });
     return this.#texts.write(member);
   }
 

@@ -48,5 +48,7 @@ test("a constant of a graph cannot be changed, and the written original still ca
 });
 
 test("an object whose contents no field shows has no text", () => {
+  const counters = [0, 1].map((count) => () => count);
+  expect(() => new ObjectTexts().write(counters)).toThrow(/the closure .* has no text/);
   expect(() => new ObjectTexts().write({ members: new Set([1]) })).toThrow("an [object Set] has no text");
 });

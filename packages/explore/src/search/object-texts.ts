@@ -32,6 +32,7 @@ export class ObjectTexts {
   /** By the value itself, or by the text of bytes or a constant. */
   readonly #atoms: Numbering<unknown, unknown> = new Numbering();
   readonly #sharedObjects: Map<object, number> = new Map();
+  readonly #functionSources: Set<string> = new Set();
   readonly #shapes: Shape[] = [];
   readonly #shapesByFirstKey: Map<string | undefined, Shape[]> = new Map();
   readonly #codes: number[] = [];
@@ -61,6 +62,7 @@ export class ObjectTexts {
   }
 
   #write(value: unknown): void {
+    if (typeof value === "function" && this.#atoms.find(value) === undefined) this.#refuseClosure(value);
     if (typeof value !== "object" || value === null) return this.#put(Tag.atom, this.#atoms.numberOf(value, value));
     if (Array.isArray(value)) {
       this.#put(Tag.array, value.length);
@@ -74,6 +76,13 @@ export class ObjectTexts {
       this.#put(Tag.map, value.size);
       for (const pair of value) for (const item of pair) this.#write(item);
     } else this.#writeObject(value);
+  }
+
+  /** A function that is created twice is a closure. Its variables are state that no field shows. */
+  #refuseClosure(value: object & { readonly name: string }): void {
+    const source = `${value.name} ${Function.prototype.toString.call(value)}`;
+    if (this.#functionSources.has(source)) throw new TypeError(`the closure ${source} has no text`);
+    this.#functionSources.add(source);
   }
 
   #putShared(key: string, make: () => object): void {

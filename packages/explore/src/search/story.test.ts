@@ -54,6 +54,22 @@ test("a copy among four voters gives no vote while the leader can count its forg
   expect(replayStory(scopeNamed("rolled-back-among-four"), story)).toEqual(noVote);
 });
 
+test("a copy gives no vote on the report of a follower whose leader has crashed since", () => {
+  const story = `
+    m1 stops syncing
+    m1 takes a put
+    m2 answers the append of m1
+    m2 is rolled back
+    m3 answers the call of m2
+    m3 answers the append of m1  # The original m2 and m3 are a quorum, which commits the put.
+    m1 restarts with commit 1
+    m1 answers the call of m2
+    m1 campaigns
+    m2 answers the request for a vote of m1`;
+  const step = "m2 answers the request for a vote of m1";
+  expect(replayStory(scopeNamed("rolled-back-large"), story)).toEqual({ kind: "impossible", step });
+});
+
 test("known issue: a write of a removal is lost if the only remaining voter that has it is rolled back", () => {
   const story = `
     m1 proposes remove m1
