@@ -73,6 +73,14 @@ function linkCommands() {
   }
 }
 
+/** @returns {Promise<boolean>} false after a failure. npm's output was printed. */
+export async function installMissingPackages() {
+  const reason = staleReason();
+  if (reason === undefined) return true;
+  console.log(`installing packages (${reason})`);
+  return await install();
+}
+
 /**
  * Installs, builds and links what is missing.
  *
@@ -80,11 +88,7 @@ function linkCommands() {
  * @returns {Promise<boolean>} false after a failure. The reason was printed.
  */
 export async function setup(options = {}) {
-  const reason = staleReason();
-  if (reason !== undefined) {
-    console.log(`installing packages (${reason})`);
-    if (!(await install())) return false;
-  }
+  if (!(await installMissingPackages())) return false;
   linkCommands();
   const { buildAll } = await import("./build.mjs"); // Imported late, because it needs esbuild, which may have been installed just now.
   return buildAll({ ...options, quiet: true });
