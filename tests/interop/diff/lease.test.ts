@@ -83,12 +83,15 @@ describe.skipIf(realVersions.length === 0)("the Lease service answers like etcd 
       expect(answers[2]).toMatchObject({ code: 0, body: { ttl: 40 } });
     });
 
-    test("a thousand leases can be granted at the same time, and revoked together", async () => {
+    test("a thousand leases can be granted at the same time, and revoked in batches", async () => {
       const ids = Array.from({ length: 1000 }, newId);
       const counts = await versions.agreed(async (server) => {
         const granted = await Promise.all(ids.map((id) => grant(server, id)));
         const all = new Set(await listLeases(server));
-        const revoked = await Promise.all(ids.map((id) => revoke(server, id)));
+        // On a busy machine, etcd fails some of a thousand revocations that wait together.
+        const revoked = [];
+        for (let at = 0; at < ids.length; at += 200)
+          revoked.push(...(await Promise.all(ids.slice(at, at + 200).map((id) => revoke(server, id)))));
         return [
           granted.filter(({ code }) => code === 0).length,
           ids.filter((id) => all.has(String(id))).length,

@@ -42,11 +42,14 @@ describe.skipIf(realVersions.length === 0)(
         const stream = observe(server, "seen");
         const first = await stream.next();
         expect(first.header.revision).toBe(revision);
+        const responses = [first];
         for (const value of ["b", "c"]) {
           await server.write("Put", { key: first.kv.key, value, lease });
+          // If its watch starts late, etcd gives the response the revision of a later write.
+          responses.push(await stream.next());
           await server.put("between");
         }
-        return [first, ...(await stream.take(2))];
+        return responses;
       });
       expect(valuesOf(news)).toEqual(["a", "b", "c"]);
     });
