@@ -70,6 +70,24 @@ test("a copy gives no vote on the report of a follower whose leader has crashed 
   expect(replayStory(scopeNamed("rolled-back-large"), story)).toEqual({ kind: "impossible", step });
 });
 
+test("known issue: a write is lost if a voter reports its log during a pre-vote, and the leader then crashes", () => {
+  const story = `
+    m1 stops syncing
+    m1 takes a put
+    m2 answers the append of m1
+    m2 is rolled back
+    m3 campaigns  # m3 has no leader now, but keeps its term.
+    m3 answers the call of m2
+    m3 answers the append of m1
+    m1 restarts with commit 1
+    m1 answers the call of m2
+    m1 campaigns
+    m2 answers the request for a pre-vote of m1
+    m2 answers the request for a vote of m1`;
+  const result = replayStory({ ...scopeNamed("rolled-back-large"), preVote: true }, story);
+  expect(result).toEqual({ kind: "fault", fault: lostPut(3).fault.replace("m3", "m1") });
+});
+
 test("known issue: a write of a removal is lost if the only remaining voter that has it is rolled back", () => {
   const story = `
     m1 proposes remove m1

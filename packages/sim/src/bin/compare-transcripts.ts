@@ -1,6 +1,6 @@
 /**
  * Runs the transcripts in its arguments, and prints `same`, `changed` or `rejected` with each path. It writes no file.
- * The checks with planted bugs and changed timers bundle it. The exit code is 0 whatever it finds.
+ * The tests for planted bugs and changed timers run this program, and read its output. A changed file is no error here.
  */
 import { readFileSync } from "node:fs";
 import { parseTranscript, TranscriptError } from "../transcripts/file-format.ts";

@@ -10,7 +10,7 @@
  * - A leader answers a read index request of the copy. The copy answers no heartbeats, so a quorum without it has
  *   confirmed that leader. Leaders that run etcd can do this too.
  * - All other voters have reported their terms and logs since the copy started. Of an even number of voters, half are
- *   enough if no process of the rest runs.
+ *   enough if the peer ports of the others refuse connections.
  *
  * The price is availability: m2 and m3 wait for m1, even if the copy was in fact complete.
  *
@@ -70,7 +70,7 @@ export class FloorCollector {
     this.#reports.set(handshake.id, handshake);
   }
 
-  /** Returns the voters whose reports are missing. Empty if there are enough. */
+  /** Returns the members whose reports are missing or outdated. Empty if there are enough. */
   awaited(own: Handshake, { closed, excused = new Set(), lost = [] }: AbsentMembers): MemberId[] {
     // The copy's own list of voters may be old too.
     const handshakes = [own, ...this.#reports.values()];
