@@ -15,7 +15,7 @@ const timers = [
   ["member/src/controllers/seed-peers/seed-peer-watch.ts", "idleIntervalMs = ", "10_000", "8000"],
   ["member/src/controllers/publishing/attribute-publisher.ts", "retryMs = ", "100", "150"],
   ["member/src/membership/facts/readiness.ts", "healthyAfterMs = ", "5000", "4000"],
-  ["machine/src/admission-loop.ts", "retryMs = ", "250", "400"],
+  ["machine/src/flags-round.ts", "retryMs = ", "250", "400"],
   ["machine/src/host-watcher.ts", "hostPollMs = ", "1000", "700"],
   ["sim/src/stories/site.ts", "const electionMs = ", "500", "600"],
   ["sim/src/plan.ts", "heartbeatMs: ", "100", "80"],

@@ -1,5 +1,5 @@
 /**
- * Decides what `quorate start` does while its directory runs no member. This is a part of `decideStart`.
+ * Decides what `quorate start` does while its directory runs no member.
  *
  * An empty directory does not show whether a cluster exists. Suppose that m3 starts empty, and m1 and m2 do not answer.
  * All three may be new. Or m3 was wiped, and m1 and m2 hold the data. If m3 bootstrapped a cluster, clients could write
@@ -37,7 +37,6 @@ import { canReachQuorum } from "./cluster-probe.ts";
 
 /** The facts of a machine whose directory runs no member. */
 export interface PeersFacts {
-  readonly startKind: "start";
   readonly condition: VacancyCondition;
   readonly name: string;
   readonly peerUrls: readonly string[];

@@ -11,8 +11,7 @@
  */
 import { invariant, type MemberId } from "@quorate/base";
 import type { JoinerStatus, MissingMembers, RemoteCluster } from "@quorate/member";
-import { emptyWitnessFile, type RemoteMember, type WitnessFile } from "@quorate/datadir";
-import { decideWithPeers, type PeersAction, type PeersFacts } from "./peers-decision.ts";
+import type { RemoteMember, WitnessFile } from "@quorate/datadir";
 
 export type Urls = readonly string[];
 
@@ -77,7 +76,8 @@ export type StartAction =
   | { readonly kind: "join-prepared" }
   /** Asks the cluster to admit it as a new member. */
   | { readonly kind: "ask-by-client-api" }
-  | PeersAction
+  /** Lets a member with a quorum replace the former member of this machine. */
+  | { readonly kind: "ask-leader"; readonly urls: Urls }
   | { readonly kind: "wait" | "refuse"; readonly obstacle: Obstacle };
 
 export interface StartDecision {
@@ -178,9 +178,7 @@ export const needsAnswers = ({ startKind, rejoin }: Pick<StartFacts, "startKind"
   startKind === "new" || (startKind === "existing" && rejoin !== "off");
 
 /** `docs/how-it-works/fencing.md` has these rules as a table. */
-export function decideStart(facts: StartFacts | PeersFacts): StartDecision {
-  // `quorate start` never decides to bootstrap, so it needs no witnesses.
-  if (facts.startKind === "start") return { action: decideWithPeers(facts), witnessFile: emptyWitnessFile };
+export function decideStart(facts: StartFacts): StartDecision {
   const obstacles = facts.seedPeers.flatMap((peer) => obstacleAt(peer, facts) ?? []);
   // With a new token, the operator asks for a new cluster. So the old one counts only while it answers.
   const witnesses = obstacles.flatMap((one) => (one.kind === "other-token" ? [] : [one.peer.urls]));

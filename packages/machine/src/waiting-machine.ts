@@ -163,7 +163,6 @@ export class WaitingMachine implements WaitingHost {
     // With `quorate init`, an operator has named this machine for the new cluster.
     if (clustersIn(reports).some(({ clusterId }) => clusterId === reservedId)) this.removed = undefined;
     return {
-      startKind: "start",
       condition: this.directory.condition,
       name: this.#options.name,
       peerUrls: this.#options.advertisePeerUrls,
