@@ -17,11 +17,15 @@
  * | --- | --- |
  * | `configuring` | Prepares TLS. After a change of the machine, it first chooses its name, address and directory again |
  * | `waiting-for-host` | Lacks its address or a volume, and says so on its ports |
- * | `opening` | Locks and reads the directory, or creates the log of an admitted member. Then starts the member |
+ * | `opening` | Locks and reads the directory, or creates the log of an admitted member. Then starts the member. Both steps can wait for the network |
  * | `waiting-for-cluster` | Has no member in its directory, and polls its peers until they admit it |
  * | `running` | Runs the member |
  * | `removed` | Marks the directory, or asks whether the member was added again |
  * | `stopping` | Closes the ports and the files |
+ *
+ * `opening` calls other machines in two cases. A log whose first start was interrupted is completed only after its peers have
+ * answered (`unfinished-start.ts`). And before a member starts, it looks for a running original of its directory
+ * (`duplicate-member-check.ts`).
  *
  * A failure or a shutdown leads to `exited` from each phase, through `stopping` if a member was started. Only `quorate start`
  * chooses its settings from the machine. In the other modes, a changed directory therefore leads back to `opening`.
