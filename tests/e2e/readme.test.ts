@@ -17,13 +17,14 @@ test("the commands and the program of the README work with the cluster of npm st
   const [peerPort, clientPort] = await freePorts(2);
   const own = {
     "127.0.0.1:2379": endpoint,
+    ":2380": `:${JSON.parse(readFileSync(join(dataDir, "cluster.json"), "utf8")).members[0].peerPort}`,
     ":12380": `:${peerPort}`,
     ":12379": `:${clientPort}`,
     ".quorate-dev": dataDir,
   };
   const page = readFileSync(join(repositoryRoot, "README.md"), "utf8")
     .replaceAll("\\\n", "")
-    .replaceAll(/127\.0\.0\.1:2379|:123(?:79|80)|\.quorate-dev/g, (text) => own[text]);
+    .replaceAll(/127\.0\.0\.1:2379|:2380|:123(?:79|80)|\.quorate-dev/g, (text) => own[text]);
   const lineOf = (words) => new RegExp(`(?<=^|run \`)${words}[^\`\\n]*`, "m").exec(page)[0];
   // npm has put the commands into the PATH of this test, but a user's shell lacks them.
   const path = process.env["PATH"].split(":").filter((folder) => !folder.includes("node_modules"));
@@ -37,10 +38,14 @@ test("the commands and the program of the README work with the cluster of npm st
   expect(await run(lineOf("quoratectl put"))).toBe("OK\n");
   expect(await run(lineOf("quoratectl get"))).toBe("greeting\nhello\n");
   expect(await run(lineOf("quoratectl member plan"))).toContain("leave it; remove m3");
-  start(lineOf("quorate join"));
-  const status = async () => JSON.parse(await run("quoratectl member status --wait 1m -w json")).gate.counted;
-  // The gate passes with three voters until the new member has been added.
-  await expect.poll(status, { timeout: 60_000, interval: 500 }).toHaveLength(4);
+  start(lineOf("quorate start --peers 127"));
+  const roles = async () =>
+    JSON.parse(await run("quoratectl member status -w json"))
+      .members.map(({ name, role, spare, state }) => `${name} ${spare ? "spare" : role} ${state}`)
+      .sort();
+  await expect
+    .poll(roles, { timeout: 60_000, interval: 500 })
+    .toEqual(["m1 voter healthy", "m2 voter healthy", "m3 voter healthy", "m4 spare healthy"]);
   await start(lineOf("quorate console")).waitForOutput(/http:\/\/127\.0\.0\.1:\d+\//);
   expect(await run(lineOf("quoratectl doctor"))).toMatch(/\b4 (members|voters)/);
   const input = /^```js\n(.*?)^```/ms.exec(page)[1];
