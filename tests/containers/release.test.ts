@@ -228,7 +228,7 @@ describe.skipIf(!canRun)("a release", { timeout }, () => {
       expect(await run(pids, "cat /etc/quorate/member.env")).toBe(before);
       expect(await run("quoratectl --version")).toContain(commit);
       expect(await run("quorate check; systemctl show -P Environment quorate")).toMatch(/^OK(?![^]*PLAIN_JOURNAL)/m);
-      const [dropCopy] = blocksOf("upgrade.md", "From the archive to the Debian package");
+      const [dropCopy] = blocksOf("reference/releases.md", "From the archive to the Debian package");
       await run(dropCopy.replaceAll("quorate", "quorate-backup"));
       expect(await run("realpath -e /etc/systemd/system/multi-user.target.wants/*")).toMatch(/^(\/usr\/lib\/.*\n){2}$/);
       expect(await run(restart("quorate", serves), commandLine)).toContain("/lib/quorate/builds/");
