@@ -83,7 +83,9 @@ test.skipIf(!canPlayMachines)(
     }
 
     await Promise.all(names.map((name) => rpc.process(name).kill()));
-    const [stop, empty, init] = blocksOf(page, "Restore a cluster");
+    const [list, stop, empty, init] = blocksOf(page, "Restore a cluster");
+    // The first step must work although no member runs.
+    expect(await rpc.run(list)).toMatch(/^0001-.*can be restored/ms);
     const [exportFile] = blocksOf("reference/backup.md", "Times and timelines");
     await rpc.run(`${exportFile}quorateutl snapshot status state.db`);
     // Each machine runs the same text.

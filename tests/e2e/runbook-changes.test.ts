@@ -70,7 +70,7 @@ describe.skipIf(!canPlayMachines)("the runbook for changes of members", () => {
     for (const name of ["m2", "m3"]) await rpc.process(name).kill();
     await rpc.run(`echo yes | ${blocksOf("disaster-recovery.md", "A lost quorum")[0]}`);
     const [save = "", restore = ""] = blocksOf("backup.md", "Save a snapshot");
-    const [stop = "", empty = ""] = blocksOf("backup.md", "Restore a cluster");
+    const [, stop = "", empty = ""] = blocksOf("backup.md", "Restore a cluster");
     await rpc.run(save);
     // Each machine runs the same text.
     for (const block of [stop, empty]) for (const name of names) await rpc.run(block, name);

@@ -165,7 +165,7 @@ describe.skipIf(!canRunKubernetes)("the guide for the control plane of Kubernete
     await expectConfigMaps("first", "recovered", "dropped");
     const watch = watchConfigMaps();
     await watch.waitForOutput(/dropped/);
-    const [stop, empty] = blocksOf("backup.md", "Restore a cluster");
+    const [, stop, empty] = blocksOf("backup.md", "Restore a cluster");
     for (const block of [stop, empty]) await Promise.all(names.map((name) => run(name, block)));
     await membersWait();
     await run("m1", restore);
