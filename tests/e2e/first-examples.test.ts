@@ -1,8 +1,8 @@
-/** Follows docs/coordination.md, docs/other-clients.md and the disk check of docs/hardware.md, with issued credentials. */
+/** Follows docs/coordination.md, docs/other-clients.md, the disk check and the metrics port, with issued credentials. */
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ownBinary, realBinary, repositoryRoot, runProgram, Scope } from "../support/index.ts";
+import { freePort, ownBinary, realBinary, repositoryRoot, runProgram, Scope } from "../support/index.ts";
 import { blocksOf, canPlayMachines, Machines, read } from "./support/machines.ts";
 
 const scope = new Scope();
@@ -73,10 +73,19 @@ describe.runIf(canPlayMachines)("the first examples of the manual", { timeout: 1
     expect(await rpc.run(write(a.key))).toBe("FAILURE\n");
   });
 
-  test("the disk check of the guide makes 1,000 writes, and leaves no file", async () => {
+  test("the disk check of the guide makes 1,000 writes on a machine that has run no member, and leaves no file", async () => {
     const [check] = blocksOf("hardware.md", "Check the disk");
-    expect(await rpc.run(`exec 2>&1; export LC_ALL=C; ${check}`)).toContain("1000+0 records out");
-    expect(readdirSync(rpc.translate("/var/lib/quorate"))).toEqual(["data"]);
+    expect(await rpc.run(`exec 2>&1; export LC_ALL=C; ${check}`, "m4")).toContain("1000+0 records out");
+    expect(readdirSync(rpc.translate("/var/lib/quorate", "m4"))).toEqual([]);
+  });
+
+  test("the variable of the guide opens a metrics port that needs no certificate", async () => {
+    const port = await freePort();
+    const [open] = blocksOf("monitoring.md", "Open the metrics port");
+    await rpc.run(`${open.replace(":2381", `:${port}`)}systemctl restart quorate`);
+    await rpc.healthy();
+    const response = await fetch(rpc.translate(`http://10.0.0.1:${port}/metrics`));
+    expect(await response.text()).toMatch(/^quorate_cluster_has_quorum 1$/m);
   });
 
   test.skipIf(go === undefined)(
