@@ -52,7 +52,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run("nice -n -1 nice 2>/dev/null")).toBe(await run("nice"));
     await run(member("ETCD_DATA_DIR=/var/lib/quorate/m1"), restart("quorate", serves));
     expect(await run("systemctl show --value -p CPUWeight quorate")).toBe("1000\n");
-    await run(blocksOf("hardware.md", "CPU")[0]);
+    await run(blocksOf("reference/units.md", "The CPU weight")[0]);
     expect(await run("systemctl show --value -p CPUWeight quorate")).toBe("[not set]\n");
     await run("rm -r /etc/systemd/system.control/quorate.service.d");
   });
@@ -80,7 +80,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
 
     await run(
       write("/etc/quorate/backup.env", settings),
-      blocksOf("systemd.md", "Protections")[0],
+      blocksOf("reference/units.md", "Protections")[0],
       restart("quorate", serves),
       restart("quorate-backup", follows),
     );
@@ -143,7 +143,7 @@ describe.skipIf(!canRun)("under systemd", { timeout }, () => {
     expect(await run(`touch /run/${name}`, logs("quorate", serves), `stat -fc %T "${path}/m1"`)).toBe("tmpfs\n");
   });
 
-  const dropIn = /`(ExecStartPre=.*?)`/.exec(read("systemd.md"))[1];
+  const dropIn = /`(ExecStartPre=.*?)`/.exec(read("reference/units.md"))[1];
 
   test.each([
     ["quorate", "/var/lib/quorate", member("ETCD_DATA_DIR=/var/lib/quorate/m1"), "mode=755", serves],

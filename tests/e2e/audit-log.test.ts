@@ -154,7 +154,7 @@ test("the audit log is rotated between lines, and a line lists at most 1,000 key
 test("the manual's settings start an audit log that follows its path, and counts lines without one", long, async () => {
   const scope = scopeOfTest();
   const folder = scope.dir("audit");
-  const manual = readFileSync(join(repositoryRoot, "docs/monitoring.md"), "utf8").replaceAll(
+  const manual = readFileSync(join(repositoryRoot, "docs/reference/audit.md"), "utf8").replaceAll(
     "/var/log/quorate",
     folder,
   );

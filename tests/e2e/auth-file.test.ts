@@ -1,4 +1,4 @@
-/** auth export and auth import as processes, next to Quorate and real etcd. It also follows docs/security.md. */
+/** auth export and auth import as processes, next to Quorate and real etcd. It also follows the manual. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -8,7 +8,8 @@ import { ctlShell } from "./support/ctl-shell.ts";
 const scope = new Scope();
 afterAll(() => scope.close());
 
-const guide = readFileSync(join(repositoryRoot, "docs/security.md"), "utf8").split("## Users and roles as a file")[1];
+const page = readFileSync(join(repositoryRoot, "docs/reference/commands.md"), "utf8");
+const guide = page.split("## Users and roles as a file")[1];
 const block = (kind: string): string => new RegExp(`\`\`\`${kind}\n(.*?)\`\`\``, "s").exec(guide)[1];
 
 for (const program of ["quorate", ...etcdVersions])

@@ -44,7 +44,7 @@ describe.skipIf(realBinary("curl") === undefined)("the JSON gateway with a clust
   }, 180_000);
 
   test("the guide's curl command reads a key with credentials alone", async () => {
-    const [command] = blocksOf("security.md", "curl and Patroni");
+    const [command] = blocksOf("other-clients.md", "curl and Patroni");
     expect(await cluster.run(command.replace("https://10.0.0.1:2379", url))).toContain(btoa("hello"));
   });
 
