@@ -25,6 +25,7 @@ export * from "./disk-wait.ts";
 export * from "./errors.ts";
 export { withoutOpensslPrefix } from "./openssl-text.ts";
 export { findFastest } from "./find-fastest.ts";
+export { type FlagField, flagField, type FlagFields } from "./flag-fields.ts";
 export * from "./fair-queue.ts";
 export * from "./fifo.ts";
 export * from "./free-space.ts";

@@ -1,12 +1,11 @@
 import { CommandError, Exit, type Io } from "./io.ts";
-import type { Options } from "./pflag.ts";
 
 /** Asks whether to apply the plan that was just printed, unless `--yes` is given. @throws CommandError */
 export async function confirm(
-  { io, options }: { readonly io: Io; readonly options: Options },
+  { io, options }: { readonly io: Io; readonly options: { readonly yes: boolean } },
   gap = "\n",
 ): Promise<void> {
-  if (options.bool("yes")) return;
+  if (options.yes) return;
   io.err(`${gap}Apply this plan? [y/N] `);
   const answer = await io.readLine();
   if (/^y(es)?$/i.test(answer?.trim() ?? "")) return;

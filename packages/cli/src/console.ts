@@ -10,14 +10,14 @@ import { prepareContext } from "./ctl/run-commands.ts";
 import { printHelp, printUsageError } from "./help-output.ts";
 import { CommandError, Exit, type Io } from "./io.ts";
 import { guestIo, nodeIo } from "./node-io.ts";
-import { type Option, Options, parseOptions, UsageError } from "./pflag.ts";
+import { defaultOptions, type Options, parseOptions, UsageError } from "./pflag.ts";
 
-const options: readonly Option[] = [
+const options = [
   ...globalOptions,
-  { name: "port", kind: "uint", fallback: "0", help: "" },
-  { name: "allow-changes", kind: "bool", fallback: "false", help: "" },
-  { name: "help", letter: "h", kind: "bool", fallback: "false", help: "" },
-];
+  ["port", "uint", "0", ""],
+  ["allow-changes", "bool", "false", ""],
+  ["help", "bool", "false", "", { letter: "h" }],
+] as const;
 
 const help = `Shows a cluster of Quorate or etcd in the browser: its quorum, members, keys, locks and space.
 
@@ -31,7 +31,7 @@ such as QUORATE_PEERS, QUORATE_CLUSTER_KEY and ETCDCTL_ENDPOINTS.
 `;
 
 /** Options of quoratectl that would have no effect. */
-const unused = ["write-out", "hex"];
+const unused = ["write-out", "hex"] as const;
 
 export interface RunningConsole {
   /** The address of the page, including the access token. */
@@ -39,9 +39,10 @@ export interface RunningConsole {
   close(): Promise<void>;
 }
 
-async function serve(c: Context): Promise<RunningConsole> {
-  const allowsChanges = c.options.bool("allow-changes");
-  const port = c.options.number("port");
+async function serve(
+  c: Context,
+  { allowChanges: allowsChanges, port }: Options<typeof options>,
+): Promise<RunningConsole> {
   try {
     const callerOptions = await c.callerOptions();
     const target: Target = {
@@ -63,16 +64,16 @@ async function serve(c: Context): Promise<RunningConsole> {
 
 /** @returns undefined after the help was printed. @throws UsageError, CommandError */
 async function start(args: readonly string[], io: Io): Promise<RunningConsole | undefined> {
-  const given = new Options(options);
+  const given = defaultOptions(options);
   const [word] = parseOptions(args, given);
-  if (given.bool("help")) {
+  if (given.help) {
     printHelp(io, help);
     return undefined;
   }
   if (word !== undefined)
     throw new UsageError(`unknown argument ${JSON.stringify(word)}; name members with --endpoints`);
   for (const name of unused) if (given.given(name)) throw new UsageError(`--${name} has no effect on the console`);
-  return await serve(await prepareContext(io, given, []));
+  return await serve(await prepareContext(io, given, []), given);
 }
 
 /** Serves the console of `quorate dev`. It ignores the user's environment variables, which are for another cluster. */

@@ -3,12 +3,17 @@ import type { LongTask } from "@quorate/backup";
 import { escapeControls, plural } from "@quorate/base";
 import { jsonText, KeysError, type ReadOptions } from "@quorate/keys";
 import { CommandError, Exit, type Io } from "./io.ts";
-import type { Options } from "./pflag.ts";
+import type { Declaring, Options } from "./pflag.ts";
 import { ProgressBar } from "./progress.ts";
 
-export interface FlagContext {
+export interface FlagContext<Declared = never> {
   readonly io: Io;
-  readonly options: Options;
+  readonly options: Options<Declared>;
+}
+
+/** The context of a command whose flags with these names have the kind `string`. */
+interface TextContext<Name extends string> {
+  readonly options: Declaring<Name, string>;
 }
 
 export const badArgs = (message: string, advice?: string): CommandError =>
@@ -22,16 +27,22 @@ export function throwWithAdvice(error: unknown): never {
 }
 
 /** Returns the value of a flag, if given. Refuses an empty value, which may be an unset variable in a script. */
-export function givenText({ options }: FlagContext, name: string): string | undefined {
+export function givenText<Name extends string>(
+  { options }: TextContext<NoInfer<Name>>,
+  name: Name,
+): string | undefined {
   if (!options.given(name)) return undefined;
-  if (options.string(name) === "") throw badArgs(`--${name} is empty`);
-  return options.string(name);
+  if (options.get(name) === "") throw badArgs(`--${name} is empty`);
+  return options.get(name);
 }
 
 /** Returns `--from`, if given. @param others flags of this command that need it too. */
-export function givenBackup(c: FlagContext, ...others: readonly string[]): string | undefined {
+export function givenBackup<Other extends string = never>(
+  c: TextContext<"from" | "history" | "identity"> & TextContext<NoInfer<Other>>,
+  ...others: readonly Other[]
+): string | undefined {
   const from = givenText(c, "from");
-  const unused = ["history", "identity", ...others].find((name) => c.options.given(name));
+  const unused = c.options.firstGiven("history", "identity") ?? c.options.firstGiven(...others);
   if (from === undefined && unused !== undefined) throw badArgs(`--${unused} needs --from`);
   return from;
 }
@@ -43,14 +54,14 @@ export function expectArguments(args: readonly string[], ...names: readonly stri
 }
 
 /** Returns `--write-out`. @throws CommandError unless it is `simple` or one of `others`. */
-export function writeOutOf({ options }: FlagContext, ...others: readonly string[]): string {
-  const form = options.string("write-out");
+export function writeOutOf({ options }: TextContext<"write-out">, ...others: readonly string[]): string {
+  const form = options.writeOut;
   const forms = ["simple", ...others];
   if (forms.includes(form)) return form;
   throw new CommandError(Exit.badFeature, "unsupported output format", `This command has: ${forms.join(", ")}.`);
 }
 
-export function givenRevision(c: FlagContext, name: string): number | undefined {
+export function givenRevision<Name extends string>(c: TextContext<NoInfer<Name>>, name: Name): number | undefined {
   const text = givenText(c, name);
   if (text === undefined) return undefined;
   // Names of segments have leading zeros, which must not mean an octal number.

@@ -1,36 +1,39 @@
 import { durationMs, durationText } from "@quorate/base";
 import { expect, test } from "vitest";
-import { type Option, Options, parseOptions, takeVariables } from "./pflag.ts";
+import { defaultOptions, type Options, parseOptions, takeVariables } from "./pflag.ts";
 
-const list: readonly Option[] = [
-  { name: "write-out", letter: "w", kind: "string", fallback: "simple", help: "" },
-  { name: "limit", kind: "int", fallback: "0", help: "" },
-  { name: "prefix", letter: "p", kind: "bool", fallback: "false", help: "" },
-  { name: "endpoints", kind: "list", fallback: "a:1", help: "" },
-  { name: "command-timeout", kind: "duration", fallback: "5s", help: "" },
-];
+const rows = [
+  ["write-out", "string", "simple", "", { letter: "w" }],
+  ["limit", "int", "0", ""],
+  ["prefix", "bool", "false", "", { letter: "p" }],
+  ["endpoints", "list", "a:1", ""],
+  ["command-timeout", "duration", "5s", ""],
+] as const;
 
-function parse(...args: string[]): [Options, string[]] {
-  const options = new Options(list);
+function parse(...args: string[]): [Options<typeof rows>, string[]] {
+  const options = defaultOptions(rows);
   return [options, parseOptions(args, options)];
 }
 
 test("flags and arguments can be mixed, and -- ends the flags", () => {
   const [options, words] = parse("k", "-wjson", "--limit", "3", "-p", "--", "-x");
   expect(words).toEqual(["k", "-x"]);
-  expect([options.string("write-out"), options.number("limit"), options.bool("prefix")]).toEqual(["json", 3, true]);
-  expect(parse("-w=table")[0].string("write-out")).toBe("table");
-  expect(parse("-pw", "fields")[0].string("write-out")).toBe("fields");
-  expect(parse("--endpoints=a:1,b:2")[0].strings("endpoints")).toEqual(["a:1", "b:2"]);
+  expect([options.writeOut, options.limit, options.prefix]).toEqual(["json", 3, true]);
+  expect(parse("-w=table")[0].writeOut).toBe("table");
+  expect(parse("-pw", "fields")[0].writeOut).toBe("fields");
+  expect(parse("--endpoints=a:1,b:2")[0].endpoints).toEqual(["a:1", "b:2"]);
+});
+
+test("a flag that is not given has its default in the field of its name", () => {
+  expect(defaultOptions(rows)).toMatchObject({ writeOut: "simple", limit: 0, prefix: false, commandTimeout: 5000 });
+});
+
+test("a flag cannot have the name of a method of the parsed options", () => {
+  expect(() => defaultOptions([["given", "bool", "false", ""]])).toThrow("would hide a method");
 });
 
 test("a repeated list flag adds its items, and items can be in quotes", () => {
-  expect(parse("--endpoints=a:1,b:2", "--endpoints", '"c:3",d:4')[0].strings("endpoints")).toEqual([
-    "a:1",
-    "b:2",
-    "c:3",
-    "d:4",
-  ]);
+  expect(parse("--endpoints=a:1,b:2", "--endpoints", '"c:3",d:4')[0].endpoints).toEqual(["a:1", "b:2", "c:3", "d:4"]);
 });
 
 test.each([
@@ -41,16 +44,16 @@ test.each([
   ["-0b11", -3],
   ["0", 0],
 ])("the integer %s is parsed like in Go, and limited to 53 bits", (text, value) => {
-  expect(parse(`--limit=${text}`)[0].number("limit")).toBe(value);
+  expect(parse(`--limit=${text}`)[0].limit).toBe(value);
 });
 
 test("a duration is at most the longest time of a timer", () => {
-  expect(parse("--command-timeout=2000h")[0].number("command-timeout")).toBe(2 ** 31 - 1);
+  expect(parse("--command-timeout=2000h")[0].commandTimeout).toBe(2 ** 31 - 1);
 });
 
 test("a boolean flag takes a value only after =", () => {
   expect(parse("--prefix", "false")[1]).toEqual(["false"]);
-  expect(parse("--prefix=false")[0].bool("prefix")).toBe(false);
+  expect(parse("--prefix=false")[0].prefix).toBe(false);
 });
 
 test.each([
@@ -66,7 +69,7 @@ test.each([
   [["--"], {}, [], 0],
 ])("the command line %j sets %j, and has the arguments %j", (args, values, words, wordsBeforeDashes) => {
   const [options, found] = parse(...args);
-  const given = list.filter(({ name }) => options.given(name)).map(({ name }) => [name, options.string(name)]);
+  const given = rows.filter(([name]) => options.given(name)).map(([name]) => [name, options.get(name)]);
   expect([Object.fromEntries(given), found, options.wordsBeforeDashes]).toEqual([values, words, wordsBeforeDashes]);
 });
 
@@ -107,20 +110,20 @@ test("a variable sets an option without a flag, and yields to a given flag", () 
   const warnings: string[] = [];
   const variables = { E_ENDPOINTS: "b:2", E_BOGUS: "1", E_API: "3", OTHER: "1", E_COMMAND_TIMEOUT: "9" };
   takeVariables("E_", options, variables, (text) => warnings.push(text));
-  expect(options.strings("endpoints")).toEqual(["b:2"]);
-  expect(options.number("command-timeout")).toBe(5000);
+  expect(options.endpoints).toEqual(["b:2"]);
+  expect(options.commandTimeout).toBe(5000);
   expect(warnings).toEqual([
     'ignored E_COMMAND_TIMEOUT: invalid value "9": time: missing unit in duration "9"\n',
     "unrecognized environment variable E_BOGUS\n",
   ]);
   takeVariables("E_", options, { E_LIMIT: "2" }, expect.unreachable);
-  expect(options.number("limit")).toBe(1);
+  expect(options.limit).toBe(1);
 });
 
 test.each(['"a:1,b:2"', "'a:1, b:2,'\r", '"a:1", "b:2"', "\ufeffa:1,\n b:2 "])(
   "the list %j has two clean items",
   (text) => {
-    expect(parse("--endpoints", text)[0].strings("endpoints")).toEqual(["a:1", "b:2"]);
+    expect(parse("--endpoints", text)[0].endpoints).toEqual(["a:1", "b:2"]);
   },
 );
 
@@ -129,15 +132,8 @@ test("variables and flags from a file with quotation marks, Windows line ends an
   const warnings: string[] = [];
   const variables = { "\ufeffE_ENDPOINTS": '"b:2"\r', E_WRITE_OUT: "json\r", E_COMMAND_TIMEOUT: "'9s'", E_LIMIT: "\r" };
   takeVariables("E_", options, variables, (text) => warnings.push(text));
-  const values = [options.strings("endpoints"), options.string("write-out"), options.number("command-timeout")];
-  expect([...values, options.number("limit"), options.bool("prefix"), warnings]).toEqual([
-    ["b:2"],
-    "json",
-    9000,
-    3,
-    true,
-    [],
-  ]);
+  const values = [options.endpoints, options.writeOut, options.commandTimeout];
+  expect([...values, options.limit, options.prefix, warnings]).toEqual([["b:2"], "json", 9000, 3, true, []]);
 });
 
 test.each([

@@ -3,31 +3,18 @@ import {
   cleanSetting,
   durationMs,
   errorText,
+  type FlagField,
+  flagField,
+  type FlagFields,
+  invariant,
   settingItems,
   strayCharacters,
   typedVariableName,
   timerMsMax,
 } from "@quorate/base";
 import { toCounter } from "./numbers.ts";
+import { type Option, type OptionRow, type OptionValueByKind, toOptions } from "./option.ts";
 import { flagSuggestion } from "./suggestion.ts";
-
-export type OptionKind = "string" | "bool" | "int" | "uint" | "duration" | "list";
-
-export interface Option {
-  readonly name: string;
-  readonly letter?: string;
-  readonly kind: OptionKind;
-  /** The default, as on the command line. */
-  readonly fallback: string;
-  readonly help: string;
-  /** Whether the command line must contain this option. */
-  readonly required?: boolean;
-  /**
-   * Whether every character of the value counts, as in a password or a key. A comma then does not split a list. Other
-   * values lose their quotation marks and surrounding white space.
-   */
-  readonly isExact?: boolean;
-}
 
 /** The command line is invalid. */
 export class UsageError extends Error {
@@ -62,7 +49,7 @@ function unsigned(text: string): number {
   return integer(text);
 }
 
-type OptionValue = string | number | boolean | readonly string[];
+type OptionValue = OptionValueByKind[Option["kind"]];
 
 function convert(option: Option, typed: string): OptionValue {
   const text = option.isExact === true ? typed : cleanSetting(typed);
@@ -76,9 +63,12 @@ function convert(option: Option, typed: string): OptionValue {
   return value;
 }
 
-/** The options of one invocation and their values. */
-export class Options {
-  readonly #values: Map<string, OptionValue> = new Map();
+/** Options that have the field of each of these flags. A name that is only known to be a `string` fits none. */
+export type Declaring<Name extends string, Value = OptionValue> = ParsedOptions &
+  Readonly<Record<FlagField<Name>, Value>>;
+
+/** The options of one invocation. Each value is a field of this object, and `Options` has the types of these fields. */
+export class ParsedOptions {
   readonly #given: Set<string> = new Set();
   readonly #typed: Set<string> = new Set();
   readonly list: readonly Option[];
@@ -87,7 +77,14 @@ export class Options {
 
   constructor(list: readonly Option[]) {
     this.list = list;
-    for (const option of list) this.#values.set(option.name, convert(option, option.fallback));
+    for (const option of list) {
+      invariant(!(flagField(option.name) in ParsedOptions.prototype), "the field of a flag would hide a method");
+      this.#put(option, convert(option, option.fallback));
+    }
+  }
+
+  #put({ name }: Option, value: OptionValue): void {
+    Reflect.set(this, flagField(name), value);
   }
 
   find(name: string): Option | undefined {
@@ -98,8 +95,13 @@ export class Options {
   set(option: Option, text: string): void {
     const value = convert(option, text);
     const isNext = option.kind === "list" && this.#given.has(option.name);
-    this.#values.set(option.name, isNext ? [...this.strings(option.name), ...(value as readonly string[])] : value);
+    this.#put(option, isNext ? [this.get(option), value].flat().map(String) : value);
     this.#given.add(option.name);
+  }
+
+  /** Sets the value of a flag of the kind `string`. */
+  replace<Name extends string>(this: Declaring<NoInfer<Name>, string>, name: Name, text: string): void {
+    this.set(this.find(name) as Option, text);
   }
 
   /** Sets a value from the command line. */
@@ -114,38 +116,45 @@ export class Options {
     }
   }
 
-  given(name: string): boolean {
-    return this.#given.has(name);
+  /** Tells whether the command line or a variable has set this flag. */
+  given<Name extends string>(this: Declaring<NoInfer<Name>>, name: Name): boolean;
+  given(option: Option): boolean;
+  given(flag: Option | string): boolean {
+    return this.#given.has(nameOf(flag));
+  }
+
+  /** Returns the first of these flags that is given. */
+  firstGiven<Name extends string>(this: Declaring<NoInfer<Name>>, ...names: readonly Name[]): Name | undefined {
+    return names.find((name) => this.#given.has(name));
   }
 
   /** Tells whether the value is from the command line, and not from a variable. */
-  isTyped(name: string): boolean {
+  isTyped<Name extends string>(this: Declaring<NoInfer<Name>>, name: Name): boolean {
     return this.#typed.has(name);
   }
 
-  #value(name: string): OptionValue {
-    const value = this.#values.get(name);
-    if (value === undefined) throw new Error(`no such option: ${name}`);
-    return value;
-  }
-
-  string(name: string): string {
-    return this.#value(name) as string;
-  }
-
-  bool(name: string): boolean {
-    return this.#value(name) as boolean;
-  }
-
-  /** Returns an integer, or a duration in milliseconds. */
-  number(name: string): number {
-    return this.#value(name) as number;
-  }
-
-  strings(name: string): readonly string[] {
-    return this.#value(name) as readonly string[];
+  /** Returns the value of a flag whose name is computed. */
+  get<Name extends string, Fields extends Declaring<Name>>(this: Fields, name: Name): Fields[FlagField<Name>];
+  get(option: Option): OptionValue;
+  get(flag: Option | string): unknown {
+    return Reflect.get(this, flagField(nameOf(flag)));
   }
 }
+
+const nameOf = (flag: Option | string): string => (typeof flag === "string" ? flag : flag.name);
+
+type RowsIn<Declared> = Declared extends OptionRow
+  ? Declared
+  : Declared extends readonly OptionRow[]
+    ? Declared[number]
+    : never;
+
+/** Parsed options with a field for each declared flag. `Declared` is the type of a row, of a table, or a union of those. */
+export type Options<Declared = never> = ParsedOptions & FlagFields<RowsIn<Declared>, OptionValueByKind>;
+
+/** Returns the defaults of a table, which `parseOptions` then overwrites. */
+export const defaultOptions = <const Rows extends readonly OptionRow[]>(rows: Rows): Options<Rows> =>
+  new ParsedOptions(toOptions(rows)) as Options<Rows>;
 
 /** One use of a flag on the command line. The word `-pwjson` has two. */
 interface Mention {
@@ -162,7 +171,7 @@ interface Mention {
 const namedForm = /^--(?!-)(?:([^=]+)=(.*)|([^=]*[^=\s])\s*)$/s;
 
 /** Splits a word that starts with a dash into its flags. Returns none if the word is malformed. */
-function mentionsIn(word: string, options: Options): Mention[] {
+function mentionsIn(word: string, options: ParsedOptions): Mention[] {
   if (word.startsWith("--")) {
     const [, assigned, text, name = assigned] = namedForm.exec(word) ?? [];
     return name === undefined ? [] : [{ option: options.find(name), text, noun: "flag", label: `--${name}` }];
@@ -183,7 +192,7 @@ function mentionsIn(word: string, options: Options): Mention[] {
  *
  * @throws UsageError for the leftmost mistake.
  */
-export function parseOptions(args: readonly string[], options: Options): string[] {
+export function parseOptions(args: readonly string[], options: ParsedOptions): string[] {
   const positional: string[] = [];
   const unread = args.values();
   for (const typed of unread) {
@@ -209,7 +218,7 @@ export function parseOptions(args: readonly string[], options: Options): string[
   return [...positional, ...unread];
 }
 
-function unknownFlag(message: string, arg: string, options: Options): UsageError {
+function unknownFlag(message: string, arg: string, options: ParsedOptions): UsageError {
   const names = options.list.map(({ name }) => name);
   return new UsageError(message, flagSuggestion(arg.replace(/=.*/s, ""), names));
 }
@@ -223,23 +232,26 @@ export function warnOfStrayCharacters(what: string, text: string, warn: (text: s
 /**
  * Sets options from environment variables, for example `--endpoints` from `ETCDCTL_ENDPOINTS`. A flag wins over its
  * variable.
+ *
+ * @param list the options that have a variable.
  */
 export function takeVariables(
   prefix: string,
-  options: Options,
+  options: ParsedOptions,
   variables: Readonly<Record<string, string | undefined>>,
   warn: (text: string) => void,
+  list: readonly Option[] = options.list,
 ): void {
   const keys = ["WATCH_KEY", "WATCH_RANGE_END"].map((name) => prefix + name);
   for (const name of keys) warnOfStrayCharacters(name, variables[name] ?? "", warn);
   const known = new Set([`${prefix}API`, ...keys]);
-  for (const option of options.list) {
+  for (const option of list) {
     const variable = prefix + option.name.toUpperCase().replaceAll("-", "_");
     const typedName = typedVariableName(variables, variable);
     known.add(typedName);
     const text = variables[typedName] ?? "";
     if ((option.isExact === true ? text : cleanSetting(text)) === "") continue;
-    if (options.given(option.name)) continue;
+    if (options.given(option)) continue;
     try {
       options.set(option, text);
     } catch (error) {

@@ -1,4 +1,5 @@
 /** Copies a piped database to a temporary file, because reading a database needs random access. */
+import { invariant } from "@quorate/base";
 import { isPipe } from "@quorate/platform/small-files";
 import type { Io } from "./io.ts";
 import type { Options } from "./pflag.ts";
@@ -25,16 +26,18 @@ export const withPipedArgument = <C extends { io: Io; args: readonly string[] }>
   },
 });
 
-/** Lets a command take a pipe in a flag. */
-export const withPipedFlag = <C extends { io: Io; options: Options }>(
-  flag: string,
-  command: Command<C>,
-): Command<C> => ({
-  ...command,
-  run: (c) =>
-    withSeekable(c.io, c.options.string(flag), (path) => {
-      const option = c.options.find(flag);
-      if (option !== undefined && path !== c.options.string(flag)) c.options.set(option, path);
-      return command.run(c);
-    }),
-});
+/** Lets a command take a pipe in one of its flags. */
+export function withPipedFlag<C extends { io: Io; options: Options }>(flag: string, command: Command<C>): Command<C> {
+  const option = command.options.find(({ name }) => name === flag);
+  invariant(option !== undefined, "the command lacks this flag", () => ({ flag }));
+  return {
+    ...command,
+    run: (c) => {
+      const given = String(c.options.get(option));
+      return withSeekable(c.io, given, (path) => {
+        if (path !== given) c.options.set(option, path);
+        return command.run(c);
+      });
+    },
+  };
+}

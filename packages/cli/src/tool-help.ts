@@ -1,5 +1,5 @@
 import { etcdVersion, etcdVersionLine, quorateVersion } from "@quorate/config/version";
-import type { Option } from "./pflag.ts";
+import type { Option } from "./option.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
 
 export interface HelpPage {

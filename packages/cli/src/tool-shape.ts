@@ -1,4 +1,4 @@
-import type { Option } from "./pflag.ts";
+import type { Option } from "./option.ts";
 
 /** A command, as the help describes it. */
 export interface CommandShape {

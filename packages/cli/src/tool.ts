@@ -5,7 +5,8 @@ import { DiskError, splitListAdvice, splitListIn } from "@quorate/base";
 import { completionRequest, completions } from "./completion.ts";
 import { helpHint, printHelp } from "./help-output.ts";
 import { CommandError, Exit, type Io } from "./io.ts";
-import { type Option, Options, parseOptions, UsageError, warnOfStrayCharacters } from "./pflag.ts";
+import { type Option, type OptionRow, toOptions } from "./option.ts";
+import { type Options, ParsedOptions, parseOptions, UsageError, warnOfStrayCharacters } from "./pflag.ts";
 import { unknownCommandText } from "./suggestion.ts";
 import { diskText } from "./system-words.ts";
 import { findCommand, helpFor, type HelpPage } from "./tool-help.ts";
@@ -14,12 +15,28 @@ import type { CommandShape, ToolShape } from "./tool-shape.ts";
 /** One command of a tool. */
 export interface Command<C> extends CommandShape {
   /** Returns the exit status. Errors are thrown as `CommandError`. */
-  run(context: C): Promise<number>;
+  readonly run: (context: C) => Promise<number>;
 }
 
-export interface Tool<C> extends ToolShape<Command<C>> {
+/** The context `C` of a command that declares further flags. */
+export type WithOptions<C, Declared> = C & { readonly options: Options<Declared> };
+
+/** Defines a command with flags of its own. Its `run` finds their values in `options`. */
+export function defineCommand<C, const Rows extends readonly OptionRow[]>(
+  command: Omit<CommandShape, "options"> & {
+    readonly options: Rows;
+    readonly run: (context: NoInfer<WithOptions<C, Rows>>) => Promise<number>;
+  },
+): Command<C> {
+  // `runCommand` parses the flags of the command into the options of its context.
+  return { ...command, options: toOptions(command.options) } as Command<C>;
+}
+
+export interface Tool<C, Rows extends readonly OptionRow[] = []> extends Omit<ToolShape<Command<C>>, "options"> {
+  /** The flags of all commands. */
+  readonly options: Rows;
   /** Creates the context of a command after the flags were parsed. */
-  prepare(io: Io, options: Options, words: readonly string[], command: CommandShape): C | Promise<C>;
+  prepare(io: Io, options: Options<Rows>, words: readonly string[], command: CommandShape): C | Promise<C>;
   /** Changes the explanation of an error before it is printed. */
   adapt?(context: C, explanation: string | undefined): string | undefined;
   /** Closes everything that `prepare` and the command opened. */
@@ -34,10 +51,15 @@ const help: Option = {
   help: "Print the help of the command",
 };
 
+const shapeOf = <C>(tool: Tool<C, readonly OptionRow[]>, ...more: readonly Option[]): ToolShape<Command<C>> => ({
+  ...tool,
+  options: [...toOptions(tool.options), ...more],
+});
+
 /** Returns what is wrong with the flags. Undefined if they are valid. */
 function usageProblem(args: readonly string[], options: readonly Option[]): UsageError | undefined {
   try {
-    parseOptions(args, new Options(options));
+    parseOptions(args, new ParsedOptions(options));
     return undefined;
   } catch (error) {
     if (error instanceof UsageError) return error;
@@ -57,25 +79,31 @@ function refuseUsage(error: UsageError, page: HelpPage, io: Io): number {
   return Exit.error;
 }
 
-async function runCommand<C>(tool: Tool<C>, command: Command<C>, args: readonly string[], io: Io): Promise<number> {
-  const options = new Options([...tool.options, ...command.options, help]);
+async function runCommand<C, Rows extends readonly OptionRow[]>(
+  tool: Tool<C, Rows>,
+  command: Command<C>,
+  args: readonly string[],
+  io: Io,
+): Promise<number> {
+  const shape = shapeOf(tool);
+  const options = new ParsedOptions([...shape.options, ...command.options, help]) as Options<Rows>;
   let words: string[];
   try {
     words = parseOptions(args, options);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    return refuseUsage(error, helpFor(command, tool), io);
+    return refuseUsage(error, helpFor(command, shape), io);
   }
-  if (options.bool("help")) return showHelp(helpFor(command, tool), io);
-  const missing = command.options.filter((option) => option.required === true && !options.given(option.name));
+  if (options.get(help) === true) return showHelp(helpFor(command, shape), io);
+  const missing = command.options.filter((option) => option.required === true && !options.given(option));
   if (missing.length > 0) {
     const names = missing.map((option) => JSON.stringify(option.name)).join(", ");
-    return refuseUsage(new UsageError(`required flag(s) ${names} not set`), helpFor(command, tool), io);
+    return refuseUsage(new UsageError(`required flag(s) ${names} not set`), helpFor(command, shape), io);
   }
   const context = await tool.prepare(io, options, words, command);
-  for (const { name, kind } of options.list.filter(({ isExact }) => isExact === true)) {
-    for (const value of kind === "list" ? options.strings(name) : [options.string(name)])
-      warnOfStrayCharacters(`the value of --${name}`, value, (text) => io.err(text));
+  for (const option of options.list.filter(({ isExact }) => isExact === true)) {
+    for (const value of [options.get(option)].flat())
+      warnOfStrayCharacters(`the value of --${option.name}`, String(value), (text) => io.err(text));
   }
   try {
     return await command.run(context);
@@ -94,13 +122,17 @@ export function warnOfSplitList(args: readonly string[], io: Io): void {
 }
 
 /** Runs one invocation. `args` are the arguments without the program's name. Returns the exit status. */
-export async function runTool<C>(tool: Tool<C>, args: readonly string[], io: Io): Promise<number> {
+export async function runTool<C, Rows extends readonly OptionRow[]>(
+  tool: Tool<C, Rows>,
+  args: readonly string[],
+  io: Io,
+): Promise<number> {
   try {
     if (args[0] === completionRequest) {
-      io.out(completions({ ...tool, options: [...tool.options, help] }, args.slice(1)));
+      io.out(completions(shapeOf(tool, help), args.slice(1)));
       return Exit.success;
     }
-    const found = findCommand(args, { ...tool, options: [...tool.options, help] });
+    const found = findCommand(args, shapeOf(tool, help));
     if (found.kind === "help") {
       const problem = found.options === undefined ? undefined : usageProblem(args, found.options);
       return problem === undefined ? showHelp(found.page, io) : refuseUsage(problem, found.page, io);

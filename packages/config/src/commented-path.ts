@@ -9,8 +9,8 @@ import type { FlagValues } from "./values.ts";
 
 /** Refuses such a directory, unless a member has run there. That member would lose its data without the comment. */
 export function commentsInPaths(values: FlagValues, find: FindMember): FlagProblem[] {
-  const dataDir = values.string("data-dir") || `${values.string("name")}.etcd`;
-  const walDir = values.string("wal-dir");
+  const dataDir = values.dataDir || `${values.name}.etcd`;
+  const walDir = values.walDir;
   const commented = Object.entries({ "--data-dir": dataDir, "--wal-dir": walDir }).filter(([, path]) =>
     /\s#|#\s/.test(path),
   );

@@ -176,7 +176,7 @@ class FileLoader {
     // An item of a list in YAML can contain commas, as in the common name "Example, Inc.".
     if (flag.kind === "strings" && Array.isArray(value)) {
       this.#values.give(
-        flag.name,
+        flag,
         [...new Set(value.map(wordOf).map(cleanSetting))].filter((item) => item !== ""),
       );
     }

@@ -55,14 +55,21 @@ export interface FlagDefinition {
 }
 
 /** Optional properties of a flag. */
-export type FlagExtra = Partial<
+type FlagExtra = Partial<
   Pick<FlagDefinition, "choices" | "replacement" | "gate" | "deprecation" | "isExact" | "isSize">
 >;
 
 /** One row of a table of flags. */
-export type FlagRow = readonly [name: string, kind: FlagKind, fallback: string, help: string, extra?: FlagExtra];
+type FlagRow = readonly [name: string, kind: FlagKind, fallback: string, help: string, extra?: FlagExtra];
 
-/** Converts the rows of one group to definitions. */
-export function define(group: FlagGroup, rows: readonly FlagRow[]): FlagDefinition[] {
-  return rows.map(([name, kind, fallback, help, extra]) => ({ name, kind, fallback, group, help, ...extra }));
+/** Rows by group. Write a table with `as const`, so that `FlagValues` gets a field for each row. */
+type FlagTable = { readonly [Group in FlagGroup]?: readonly FlagRow[] };
+
+/** The union of all rows of these tables. */
+export type RowsOfTable<Table> = Table extends Record<keyof Table, readonly (infer Row)[]> ? Row : never;
+
+export function define(table: FlagTable): FlagDefinition[] {
+  return (Object.entries(table) as [FlagGroup, readonly FlagRow[]][]).flatMap(([group, rows]) =>
+    rows.map(([name, kind, fallback, help, extra]) => ({ name, kind, fallback, group, help, ...extra })),
+  );
 }

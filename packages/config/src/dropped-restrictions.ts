@@ -30,9 +30,7 @@ export function restrictionsInFlags(values: FlagValues): RequestedRestriction[] 
   return [...values.given].flatMap((name) => {
     const flag = meantRestriction(name);
     if (flag?.name !== name) return [];
-    const single = flag.kind === "bool" ? String(values.bool(name)) : undefined;
-    const items = flag.kind === "strings" ? values.strings(name) : [single ?? values.string(name)];
-    return { setting: `--${name}`, flag, items };
+    return { setting: `--${name}`, flag, items: values.texts(flag) };
   });
 }
 
@@ -61,12 +59,12 @@ function isEnforced({ flag, items }: RequestedRestriction, { values, config, isS
     return (
       /^(0|f|false|n|no|off)$/i.test(first) || asksForCertificates(config, name.startsWith("peer") ? "peer" : "client")
     );
+  const used = values.texts(flag);
   // While a cluster moves to TLS, the files for peers stand next to plain URLs.
   if (flag.kind === "string")
-    return isSameFile(values.string(name), first) || (name.startsWith("peer") && !listensWithTls(config, "peer"));
+    return isSameFile(used[0] ?? "", first) || (name.startsWith("peer") && !listensWithTls(config, "peer"));
   if (name === "cipher-suites" && (!hasTls || isTls13)) return true;
   if (["cors", "host-whitelist"].includes(name) && items.includes("*")) return true;
-  const used = values.strings(name);
   // Except for origins, an empty list allows all.
   return (used.length > 0 || name === "cors") && used.every((one) => items.includes(one));
 }

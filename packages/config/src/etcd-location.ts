@@ -28,7 +28,7 @@ export const findMember: FindMember = ({ dataDir, walDir }) => {
 };
 
 /** Returns the location for each combination of the given readings of the settings. */
-function locationsOf(readings: (name: string) => readonly string[]): Location[] {
+function locationsOf(readings: (name: "name" | "data-dir" | "wal-dir") => readonly string[]): Location[] {
   const dataDirs = readings("data-dir").flatMap((dir) => dir || readings("name").map((name) => `${name}.etcd`));
   return dataDirs.flatMap((dataDir) => readings("wal-dir").map((walDir) => ({ dataDir, walDir })));
 }
@@ -43,7 +43,7 @@ function shown({ dataDir, walDir }: Location): string {
  * @throws FlagFailure if both locations contain a member.
  */
 export function keepEtcdLocation(values: FlagValues, find: FindMember): Notice[] {
-  const [meant] = locationsOf((name) => [values.string(name)]) as [Location];
+  const [meant] = locationsOf((name) => [values.get(name)]) as [Location];
   const inMeant = find(meant);
   const other = locationsOf((name) => values.etcdReadings.get(name) ?? [name === "name" ? "default" : ""]).find(
     (location) => ![undefined, inMeant].includes(find(location)),

@@ -7,7 +7,7 @@ export type { FlagProblem, Notice, ServerCommand } from "./outcome.ts";
 export { goErrorText, readCommand } from "./read-command.ts";
 export { ownFlags } from "./table-own.ts";
 export { featureGates, stageGates } from "./table-service.ts";
-export { serverFlags, variableOf } from "./table.ts";
+export { type ServerFlagName, serverFlags, variableOf } from "./table.ts";
 export { opensslCipher } from "./tls-names.ts";
 export { type MemberUrl, parseInitialCluster } from "./urls.ts";
 export { securedUrls } from "./verify.ts";

@@ -11,28 +11,22 @@ import { configFilePath, parseOwnVariables, parseVariables, takeCommandLine } fr
 import { findFlag, serverFlags, variableOf } from "./table.ts";
 import { ownFlags } from "./table-own.ts";
 import { unsupportedNotices } from "./unsupported.ts";
-import type { MemberUrl } from "./urls.ts";
-import { FlagValues } from "./values.ts";
+import { defaultValues, type FlagValues } from "./values.ts";
 import { advertiseMissing, verify, verifyOlderNames } from "./verify.ts";
 import { type FileProblem, tlsNotices, verifyTls } from "./verify-start.ts";
 
 /** The flags from all sources, before they are checked. */
-export interface GivenFlags {
-  isGiven(name: string): boolean;
-  string(name: string): string;
-  bool(name: string): boolean;
-  urls(name: string): readonly MemberUrl[];
-  set(name: string, text: string): void;
+export type GivenFlags = Omit<FlagValues, "given" | "etcdReadings" | "notices" | "read" | "give" | "put"> & {
   warn(message: string): void;
-}
+};
 
 /** Sets flags that follow from others. Returns the flag that is missing, and why, if there is one. */
 export type CompleteFlags = (flags: GivenFlags) => Pick<FlagProblem, "flag" | "message"> | undefined;
 
 /** Refuses the flags of `quorate start` in another start mode, which could bootstrap a cluster. */
 export const withoutStart: CompleteFlags = (flags) => {
-  const name = ["peers", "cluster-key", "certificate-hosts", "rejoin-removed", "insecure", "standby"].find((one) =>
-    flags.isGiven(one),
+  const name = (["peers", "cluster-key", "certificate-hosts", "rejoin-removed", "insecure", "standby"] as const).find(
+    (one) => flags.isGiven(one),
   );
   const message = `--${name} has an effect only with \`quorate start\`; write start as the first argument`;
   return name === undefined ? undefined : { flag: `--${name}`, message };
@@ -51,18 +45,8 @@ export interface FlagEnvironment {
 }
 
 function complete(values: FlagValues, completeFlags: CompleteFlags, notices: Notice[]): void {
-  const problem = completeFlags({
-    isGiven: (name) => values.isGiven(name),
-    string: (name) => values.string(name),
-    bool: (name) => values.bool(name),
-    urls: (name) => values.urls(name),
-    set: (name, text) => {
-      const flag = findFlag(name);
-      invariant(flag !== undefined, "a flag is unknown", () => ({ name }));
-      values.read(flag, text, `--${name}`);
-    },
-    warn: (message) => notices.push({ level: "warn", message, fields: {} }),
-  });
+  const warn = (message: string): void => void notices.push({ level: "warn", message, fields: {} });
+  const problem = completeFlags(Object.assign(values, { warn }));
   if (problem !== undefined) throw new FlagFailure({ stage: "verify", ...problem });
 }
 
@@ -105,15 +89,15 @@ function isSameFile(a: string, b: string, env: FlagEnvironment): boolean {
 function applyOlderNames(values: FlagValues): Notice[] {
   const notices: Notice[] = [];
   for (const flag of serverFlags) {
-    if (!values.isGiven(flag.name)) continue;
-    if (flag.replacement !== undefined) values.put(flag.replacement, values.get(flag.name));
+    if (!values.isGiven(flag)) continue;
+    if (flag.replacement !== undefined) values.put({ name: flag.replacement }, values.get(flag));
     if (flag.gate !== undefined) {
-      const gates = new Map(values.gates("feature-gates"));
-      values.put("feature-gates", gates.set(flag.gate, values.bool(flag.name)));
+      const gates = new Map(values.featureGates);
+      values.put("feature-gates", gates.set(flag.gate, values.get(flag) === true));
     }
     if (flag.deprecation !== undefined) notices.push({ level: "warn", message: flag.deprecation, fields: {} });
   }
-  if (values.bool("debug")) values.put("log-level", "debug");
+  if (values.debug) values.put("log-level", "debug");
   return notices;
 }
 
@@ -123,23 +107,23 @@ function configNotices(values: FlagValues): Notice[] {
     notices.push({ level, message, fields });
   };
   // One port is the default of `quorate start`. With etcd's flags, a member warns where etcd does.
-  if (values.urls("listen-client-http-urls").length === 0 && values.string("peers") === "") {
+  if (values.listenClientHttpUrls.length === 0 && values.peers === "") {
     add("warn", "HTTP and gRPC clients share a port; --listen-client-http-urls separates them");
   }
-  for (const flag of ["listen-peer-urls", "listen-client-urls"]) {
-    if (values.urls(flag).length === 0) add("warn", `--${flag} is empty, so nobody can connect; set at least one URL`);
+  for (const flag of ["listen-peer-urls", "listen-client-urls"] as const) {
+    if (values.get(flag).length === 0) add("warn", `--${flag} is empty, so nobody can connect; set at least one URL`);
   }
-  const name = values.string("name");
+  const name = values.name;
   if (name === "default") {
     add("warn", "this member has the default name; give each member its own --name", { name });
   }
-  for (const flag of ["raft-read-timeout", "raft-write-timeout"]) {
-    if (values.number(flag) < 5000) add("info", `${flag} increased to minimum value: 5s`);
+  for (const flag of ["raft-read-timeout", "raft-write-timeout"] as const) {
+    if (values.get(flag) < 5000) add("info", `${flag} increased to minimum value: 5s`);
   }
-  if (values.string("data-dir") === "") {
+  if (values.dataDir === "") {
     add("warn", "'data-dir' was empty; using default", { "data-dir": `${name}.etcd` });
   }
-  const cost = values.number("bcrypt-cost");
+  const cost = values.bcryptCost;
   if (cost < 4 || cost > 31) {
     add("warn", "--bcrypt-cost is out of range; using the default", { given: cost, min: 4, max: 31, default: 10 });
   }
@@ -147,21 +131,21 @@ function configNotices(values: FlagValues): Notice[] {
 }
 
 function load(args: readonly string[], env: FlagEnvironment, notices: Notice[]): ServerCommand {
-  const values = new FlagValues();
+  const values = defaultValues();
   if (takeCommandLine(args, values) === "help") return { kind: "help", stdout: helpText() };
-  if (values.bool("version")) return { kind: "version" };
+  if (values.version) return { kind: "version" };
   const path = configFilePath(env.variables, values);
   let used = values;
   const restrictions = restrictionsInVariables(env.variables);
   if (path === "") notices.push(...parseVariables(env.variables, values));
   else {
-    used = new FlagValues();
+    used = defaultValues();
     const file = readConfigFile(path, used, env);
     notices.push(...file.notices);
     restrictions.push(...restrictionsInFlags(values), ...file.restrictions);
     // An operator adds `--restored` to the usual command for one start. Ignoring it could lose writes.
     notices.push(...parseOwnVariables(env.variables, values));
-    for (const { name } of ownFlags) if (values.isGiven(name)) used.give(name, values.get(name));
+    for (const flag of ownFlags) if (values.isGiven(flag)) used.give(flag, values.get(flag));
     if (!values.isGiven("config-file") && env.variables["ETCD_CONFIG_FILE"] === undefined) {
       // The name of the variable has stray characters, so etcd uses the flags and the other variables.
       used.etcdReadings.clear();

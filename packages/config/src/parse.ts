@@ -68,7 +68,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Returns the path of the configuration file. Empty if there is none. */
 export function configFilePath(env: Environment, values: FlagValues): string {
-  return values.string("config-file") || cleanSetting(env[typedVariableName(env, "ETCD_CONFIG_FILE")] ?? "");
+  return values.configFile || cleanSetting(env[typedVariableName(env, "ETCD_CONFIG_FILE")] ?? "");
 }
 
 const shadowed =

@@ -42,11 +42,10 @@ function parseSettings(text: string): typeof defaults {
   return settings as typeof defaults;
 }
 
-export const logFilesOf = (v: FlagValues): string[] =>
-  v.strings("log-outputs").filter((output) => !streams.includes(output));
+export const logFilesOf = (v: FlagValues): string[] => v.logOutputs.filter((output) => !streams.includes(output));
 
 export const hasFileToRotate = (v: FlagValues): boolean =>
-  logFilesOf(v).length > 0 || !["", ...streams].includes(v.string("audit-log"));
+  logFilesOf(v).length > 0 || !["", ...streams].includes(v.auditLog);
 
 /** Reads the flags for `--enable-log-rotation`. Undefined if there is no file to rotate. @throws FlagFailure */
 export function rotationOf(v: FlagValues): Rotation | undefined {
@@ -57,7 +56,7 @@ export function rotationOf(v: FlagValues): Rotation | undefined {
       "--log-outputs requires a single file path when --log-rotate-config-json is defined",
     );
   }
-  const { maxsize, maxage, maxbackups, localtime, compress } = parseSettings(v.string("log-rotation-config-json"));
+  const { maxsize, maxage, maxbackups, localtime, compress } = parseSettings(v.logRotationConfigJson);
   return {
     bytesMax: (maxsize || 100) * 2 ** 20,
     ageMsMax: maxage * 86_400_000,

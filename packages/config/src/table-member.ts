@@ -1,10 +1,6 @@
-import { define, type FlagDefinition } from "./definition.ts";
-
-const unlimitedStreams = "4294967295";
-
 /** Flags for one member, its storage and its cluster. */
-export const memberFlags: readonly FlagDefinition[] = [
-  ...define("Member", [
+export const memberFlagTable = {
+  Member: [
     ["name", "string", "default", "Name of this member, as in --initial-cluster."],
     ["data-dir", "string", "", "Directory for the member's data. Default: the member's name followed by .etcd."],
     ["wal-dir", "string", "", "Directory for the write-ahead log. Default: member/wal in the data directory."],
@@ -63,7 +59,7 @@ export const memberFlags: readonly FlagDefinition[] = [
       "Maximum size of a client's request, in bytes or with a unit.",
       { isSize: true },
     ],
-    ["max-concurrent-streams", "uint32", unlimitedStreams, "Maximum number of streams on one client connection."],
+    ["max-concurrent-streams", "uint32", "4294967295", "Maximum number of streams on one client connection."],
     [
       "grpc-keepalive-min-time",
       "duration",
@@ -88,8 +84,8 @@ export const memberFlags: readonly FlagDefinition[] = [
     ["raft-write-timeout", "duration", "5s", "Timeout for writing to another member. At least 5s."],
     ["enable-grpc-gateway", "bool", "true", "Serve the JSON gateway under /v3/."],
     ["enable-v2", "bool", "false", "Serve the v2 API for members, which old tools use."],
-  ]),
-  ...define("Clustering", [
+  ],
+  Clustering: [
     ["initial-advertise-peer-urls", "urls", "http://localhost:2380", "URLs at which other members reach this member."],
     [
       "initial-cluster",
@@ -171,5 +167,5 @@ export const memberFlags: readonly FlagDefinition[] = [
         deprecation: "--v2-deprecation is deprecated and has no effect; remove it",
       },
     ],
-  ]),
-];
+  ],
+} as const;

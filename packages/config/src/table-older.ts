@@ -1,5 +1,5 @@
 /** Flags of older etcd versions. They are accepted, so that old command lines keep working. */
-import type { FlagDefinition, FlagKind } from "./definition.ts";
+import { define, type FlagDefinition, type FlagKind } from "./definition.ts";
 
 const deprecation = (old: string, use: string): string => `--${old} is deprecated; write --${use}`;
 
@@ -66,36 +66,36 @@ const gatedFlags: FlagDefinition[] = gated.map(([name, gate, warns]) => {
   };
 });
 
-const unaryDuration = "experimental-warning-unary-request-duration";
-
-const others: readonly FlagDefinition[] = [
-  {
-    name: unaryDuration,
-    kind: "duration",
-    fallback: "0s",
-    group: "Older names",
-    help: "Older name of --warning-unary-request-duration.",
-    replacement: "warning-unary-request-duration",
-    deprecation: deprecation(unaryDuration, "warning-unary-request-duration"),
-  },
-  {
-    name: "log-output",
-    kind: "strings",
-    fallback: "default",
-    group: "Older names",
-    help: "Older name of --log-outputs.",
-    replacement: "log-outputs",
-    deprecation: "--log-output is a flag of etcd 3.4; use --log-outputs",
-  },
-  {
-    name: "debug",
-    kind: "bool",
-    fallback: "false",
-    group: "Older names",
-    help: "Older form of --log-level=debug.",
-    deprecation: "--debug is a flag of etcd 3.4; use --log-level=debug",
-  },
-];
+/** Older flags that follow no pattern. */
+export const olderTable = {
+  "Older names": [
+    [
+      "experimental-warning-unary-request-duration",
+      "duration",
+      "0s",
+      "Older name of --warning-unary-request-duration.",
+      {
+        replacement: "warning-unary-request-duration",
+        deprecation:
+          "--experimental-warning-unary-request-duration is deprecated; write --warning-unary-request-duration",
+      },
+    ],
+    [
+      "log-output",
+      "strings",
+      "default",
+      "Older name of --log-outputs.",
+      { replacement: "log-outputs", deprecation: "--log-output is a flag of etcd 3.4; use --log-outputs" },
+    ],
+    [
+      "debug",
+      "bool",
+      "false",
+      "Older form of --log-level=debug.",
+      { deprecation: "--debug is a flag of etcd 3.4; use --log-level=debug" },
+    ],
+  ],
+} as const;
 
 /** Flags of etcd 3.4 or 3.5 that have no effect here. The operator gets a warning. */
 const withoutEffect: readonly (readonly [name: string, kind: FlagKind])[] = [
@@ -141,7 +141,7 @@ const neverLookedAt: FlagDefinition[] = [
 export const olderFlags: readonly FlagDefinition[] = [
   ...renamedFlags,
   ...gatedFlags,
-  ...others,
+  ...define(olderTable),
   ...ignoredFlags,
   ...neverLookedAt,
 ];

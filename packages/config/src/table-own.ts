@@ -2,8 +2,8 @@ import { define, type FlagDefinition } from "./definition.ts";
 import { etcdVersionLine, etcdVersionsByLine } from "./version.ts";
 
 /** Flags that etcd does not have. Their variables begin with `QUORATE_`. */
-export const ownFlags: readonly FlagDefinition[] = [
-  ...define("Safe membership", [
+export const ownTable = {
+  "Safe membership": [
     [
       "peers",
       "string",
@@ -95,8 +95,8 @@ export const ownFlags: readonly FlagDefinition[] = [
       "false",
       "Let --force-new-cluster go on although the peer port of another member accepts connections.",
     ],
-  ]),
-  ...define("Member", [
+  ],
+  Member: [
     [
       "audit-log",
       "string",
@@ -118,9 +118,9 @@ export const ownFlags: readonly FlagDefinition[] = [
     [
       "etcd-version",
       "string",
-      etcdVersionLine,
+      etcdVersionLine as string,
       "The version of etcd that this member reports. When all members have 3.7, the cluster rises to it, and the way back to etcd 3.6 needs a downgrade.",
-      { choices: Object.keys(etcdVersionsByLine) },
+      { choices: Object.keys(etcdVersionsByLine) as readonly string[] },
     ],
     [
       "memory-limit",
@@ -128,5 +128,7 @@ export const ownFlags: readonly FlagDefinition[] = [
       "",
       "Memory for this member, such as 384MiB. The limits of its queues and caches derive from it. Default: the limit of the container, or half of the machine.",
     ],
-  ]),
-];
+  ],
+} as const;
+
+export const ownFlags: readonly FlagDefinition[] = define(ownTable);

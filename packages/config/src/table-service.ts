@@ -1,10 +1,6 @@
-import { define, type FlagDefinition } from "./definition.ts";
-
-const rotation = '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}';
-
 /** Flags for security, monitoring and features. */
-export const serviceFlags: readonly FlagDefinition[] = [
-  ...define("Security", [
+export const serviceTable = {
+  Security: [
     ["cert-file", "string", "", "File with the certificate for https client URLs."],
     ["key-file", "string", "", "File with the key of the certificate for https client URLs."],
     ["client-cert-auth", "bool", "false", "Require a valid certificate from clients."],
@@ -56,35 +52,40 @@ export const serviceFlags: readonly FlagDefinition[] = [
     ["host-whitelist", "strings", "*", "Host names that HTTP requests without TLS may address."],
     ["tls-min-version", "string", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."],
     ["tls-max-version", "string", "", "Maximum TLS version: TLS1.2 or TLS1.3."],
-  ]),
-  ...define("Auth", [
+  ],
+  Auth: [
     ["auth-token", "string", "simple", "Type of authentication tokens: simple, or jwt with its options."],
     ["bcrypt-cost", "uint", "10", "Cost of hashing a password with bcrypt, from 4 to 31."],
     ["auth-token-ttl", "uint", "300", "Seconds after which an unused simple token expires."],
-  ]),
-  ...define("Profiling and Monitoring", [
+  ],
+  "Profiling and Monitoring": [
     ["enable-pprof", "bool", "false", "Serve profiles under /debug/pprof/."],
     ["metrics", "string", "basic", "Level of detail: basic, or extensive with latency histograms of gRPC calls."],
     ["listen-metrics-urls", "urls", "", "Additional URLs for metrics and health checks."],
     ["warning-apply-duration", "duration", "100ms", "Log a warning when applying an entry takes longer."],
     ["warning-unary-request-duration", "duration", "300ms", "Log a warning when a request takes longer."],
-  ]),
-  ...define("Logging", [
+  ],
+  Logging: [
     ["logger", "string", "zap", "Type of the logger. Only zap is supported."],
     ["log-outputs", "strings", "default", "Where to write the log: stdout, stderr, systemd/journal or names of files."],
     ["log-level", "string", "info", "Minimum level of log lines: debug, info, warn, error, panic or fatal."],
     ["log-format", "string", "json", "Format of log lines: json or console."],
     ["enable-log-rotation", "bool", "false", "Rotate the log file."],
-    ["log-rotation-config-json", "string", rotation, "Settings of the log rotation."],
-  ]),
-  ...define("Distributed tracing", [
+    [
+      "log-rotation-config-json",
+      "string",
+      '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
+      "Settings of the log rotation.",
+    ],
+  ],
+  "Distributed tracing": [
     ["enable-distributed-tracing", "bool", "false", "Export traces with OpenTelemetry."],
     ["distributed-tracing-address", "string", "localhost:4317", "Address of the OpenTelemetry collector."],
     ["distributed-tracing-service-name", "string", "etcd", "Name of the service in traces. All members have the same."],
     ["distributed-tracing-instance-id", "string", "", "Name of this member in traces. Each member has another."],
     ["distributed-tracing-sampling-rate", "int", "0", "Number of requests traced per million."],
-  ]),
-  ...define("Features", [
+  ],
+  Features: [
     ["corrupt-check-time", "duration", "0s", "Interval at which members compare their data. 0 disables the check."],
     ["compact-hash-check-time", "duration", "1m0s", "Interval at which the leader compares hashes of compacted data."],
     ["compaction-batch-limit", "int", "1000", "Maximum number of revisions that a compaction deletes without a pause."],
@@ -103,12 +104,12 @@ export const serviceFlags: readonly FlagDefinition[] = [
       "Defragment the database at start if this frees at least so many megabytes. 0 disables this.",
     ],
     ["feature-gates", "gates", "", "Features to enable or disable, as Name=true,Name=false."],
-  ]),
-  ...define("Unsafe feature", [
+  ],
+  "Unsafe feature": [
     ["force-new-cluster", "bool", "false", "Start a new cluster of one member with the existing data."],
     ["unsafe-no-fsync", "bool", "false", "Do not call fsync. A crash of the machine can lose data."],
-  ]),
-];
+  ],
+} as const;
 
 /** All feature gates with their defaults. The names are etcd's. */
 export const featureGates: ReadonlyMap<string, boolean> = new Map([

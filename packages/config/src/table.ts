@@ -1,33 +1,51 @@
-import { define, type FlagDefinition } from "./definition.ts";
-import { memberFlags } from "./table-member.ts";
-import { olderFlags } from "./table-older.ts";
-import { ownFlags } from "./table-own.ts";
-import { serviceFlags } from "./table-service.ts";
+import { define, type FlagDefinition, type RowsOfTable } from "./definition.ts";
+import { memberFlagTable } from "./table-member.ts";
+import { olderFlags, type olderTable } from "./table-older.ts";
+import { ownFlags, type ownTable } from "./table-own.ts";
+import { serviceTable } from "./table-service.ts";
 
 /** Flags that select what the program does. */
-const commandFlags: readonly FlagDefinition[] = define("Member", [
-  [
-    "config-file",
-    "string",
-    "",
-    "Read the configuration from this file. All other flags and environment variables are then ignored, except those for safe membership.",
+const commandTable = {
+  Member: [
+    [
+      "config-file",
+      "string",
+      "",
+      "Read the configuration from this file. All other flags and environment variables are then ignored, except those for safe membership.",
+    ],
+    ["version", "bool", "false", "Print the version and exit."],
   ],
-  ["version", "bool", "false", "Print the version and exit."],
-]);
+} as const;
 
 /** All flags of the server, in the order of the help text. */
 export const serverFlags: readonly FlagDefinition[] = [
-  ...memberFlags,
+  ...define(memberFlagTable),
   ...ownFlags,
-  ...commandFlags,
-  ...serviceFlags,
+  ...define(commandTable),
+  ...define(serviceTable),
   ...olderFlags,
 ];
 
 /** Settings that only the configuration file has, as in etcd. */
-export const fileSettings: readonly FlagDefinition[] = define("Security", [
-  ["client-cert-allowed-cn", "strings", "", "Common names. The certificate of a client must have one of them."],
-]);
+const fileTable = {
+  Security: [
+    ["client-cert-allowed-cn", "strings", "", "Common names. The certificate of a client must have one of them."],
+  ],
+} as const;
+
+export const fileSettings: readonly FlagDefinition[] = define(fileTable);
+
+/** The declarations of the flags that the code can read by name. */
+export type ServerFlagRow = RowsOfTable<
+  | typeof memberFlagTable
+  | typeof ownTable
+  | typeof commandTable
+  | typeof serviceTable
+  | typeof olderTable
+  | typeof fileTable
+>;
+
+export type ServerFlagName = ServerFlagRow[0];
 
 const byName: ReadonlyMap<string, FlagDefinition> = new Map(serverFlags.map((flag) => [flag.name, flag]));
 

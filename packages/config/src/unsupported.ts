@@ -4,12 +4,7 @@ import { hasFileToRotate } from "./rotation.ts";
 import type { FlagValues } from "./values.ts";
 
 /** Flags that are accepted with a warning and have no effect. */
-const withoutEffect: readonly (readonly [flag: string, isUsed: (v: FlagValues) => boolean])[] = [
-  ["enable-pprof", (v) => v.bool("enable-pprof")],
-  ["enable-distributed-tracing", (v) => v.bool("enable-distributed-tracing")],
-  ["memory-mlock", (v) => v.bool("memory-mlock")],
-  ["socket-reuse-port", (v) => v.bool("socket-reuse-port")],
-];
+const withoutEffect = ["enable-pprof", "enable-distributed-tracing", "memory-mlock", "socket-reuse-port"] as const;
 
 /** Accepted without a warning and without effect: they only tune features that do not exist here. */
 const withoutEffectSilently: ReadonlySet<string> = new Set([
@@ -26,20 +21,20 @@ const withoutEffectSilently: ReadonlySet<string> = new Set([
 ]);
 
 export function hasNoEffect(flag: string): boolean {
-  return withoutEffectSilently.has(flag) || withoutEffect.some(([name]) => name === flag);
+  return withoutEffectSilently.has(flag) || withoutEffect.some((name) => name === flag);
 }
 
 /** Returns a warning for each given flag that has no effect. */
 export function unsupportedNotices(v: FlagValues): Notice[] {
-  const used = withoutEffect.filter(([, isUsed]) => isUsed(v));
+  const used = withoutEffect.filter((name) => v.get(name));
   const notices = used.map(
-    ([name]): Notice => ({
+    (name): Notice => ({
       level: "warn",
       message: "the flag has no effect; Quorate accepts it only for compatibility with etcd",
       fields: { flag: `--${name}` },
     }),
   );
-  if (!v.bool("enable-log-rotation") || hasFileToRotate(v)) return notices;
+  if (!v.enableLogRotation || hasFileToRotate(v)) return notices;
   const message = "the flag has no effect, because --log-outputs names no file";
   return [...notices, { level: "warn", message, fields: { flag: "--enable-log-rotation" } }];
 }

@@ -1,10 +1,10 @@
 /** The values of all flags: the given ones and the defaults. */
-import { invariant, quoteSetting, settingItems } from "@quorate/base";
+import { type FlagField, flagField, type FlagFields, invariant, quoteSetting, settingItems } from "@quorate/base";
 import { parseByteSize } from "@quorate/platform";
 import type { FlagDefinition } from "./definition.ts";
 import { integerValue, parseBool, parseDurationMs, ValueError } from "./go-values.ts";
 import type { Notice } from "./outcome.ts";
-import { fileSettings, findSetting, serverFlags } from "./table.ts";
+import { fileSettings, findFlag, type ServerFlagName, type ServerFlagRow, serverFlags } from "./table.ts";
 import { ownFlags } from "./table-own.ts";
 import { featureGates, laterGates, stageGates } from "./table-service.ts";
 import { meantText, typingNotices } from "./typed-value.ts";
@@ -13,7 +13,24 @@ import { type MemberUrl, parseMemberUrls } from "./urls.ts";
 /** Feature gates by name. Contains only the given ones. */
 export type Gates = ReadonlyMap<string, boolean>;
 
-export type FlagValue = string | number | boolean | readonly string[] | readonly MemberUrl[] | Gates;
+/** The value of each kind of flag. Durations are in milliseconds. */
+interface ValueByKind {
+  string: string;
+  bool: boolean;
+  int: number;
+  uint: number;
+  uint32: number;
+  duration: number;
+  urls: readonly MemberUrl[];
+  strings: readonly string[];
+  gates: Gates;
+  ignored: string;
+}
+
+type FlagValue = ValueByKind[FlagDefinition["kind"]];
+/** For code that goes through the tables. Other code names a flag, and the compiler checks that name. */
+type NamedFlag = Pick<FlagDefinition, "name">;
+type ServerFields = FlagFields<ServerFlagRow, ValueByKind>;
 
 const int64 = { lo: -(2n ** 63n), hi: 2n ** 63n - 1n };
 const uint64 = { lo: 0n, hi: 2n ** 64n - 1n };
@@ -115,9 +132,8 @@ function convert(flag: FlagDefinition, text: string): FlagValue {
   }
 }
 
-/** Values by name of the flag. It also knows which flags were given. */
-export class FlagValues {
-  readonly #values: Map<string, FlagValue> = new Map();
+/** Stores the value of each flag in a field of its own. It also knows which flags were given. */
+class FlagStore {
   /** Flags from the command line, variables or the configuration file. */
   readonly given: Set<string> = new Set();
   /** Given values as etcd reads them, for `etcd-location.ts`. It lacks the variables that etcd ignores. */
@@ -126,7 +142,7 @@ export class FlagValues {
   readonly notices: Notice[] = [];
 
   constructor() {
-    for (const flag of [...serverFlags, ...fileSettings]) this.#values.set(flag.name, convert(flag, flag.fallback));
+    for (const flag of [...serverFlags, ...fileSettings]) this.put(flag, convert(flag, flag.fallback));
   }
 
   /**
@@ -136,59 +152,50 @@ export class FlagValues {
    * @throws ValueError
    */
   read(flag: FlagDefinition, typed: string, setting: string): void {
-    this.give(flag.name, convert(flag, meantText(flag, typed)));
+    this.give(flag, convert(flag, meantText(flag, typed)));
     this.notices.push(...typingNotices(flag, typed, setting));
   }
 
   /** Sets the value of a given flag. */
-  give(name: string, value: FlagValue): void {
-    this.#values.set(name, value);
-    this.given.add(name);
+  give(flag: FlagDefinition, value: FlagValue): void {
+    this.put(flag, value);
+    this.given.add(flag.name);
   }
 
   /** Sets a value, but does not mark the flag as given. */
-  put(name: string, value: FlagValue): void {
-    this.#values.set(name, value);
+  put<Name extends ServerFlagName>(name: Name, value: ServerFields[FlagField<Name>]): void;
+  put(flag: NamedFlag, value: FlagValue): void;
+  put(flag: NamedFlag | string, value: FlagValue): void {
+    Reflect.set(this, flagField(nameOf(flag)), value);
   }
 
-  isGiven(name: string): boolean {
-    return this.given.has(name);
+  /** Sets a flag as if the command line had this text. @throws ValueError */
+  set(name: ServerFlagName, text: string): void {
+    const flag = findFlag(name);
+    invariant(flag !== undefined, "a flag is unknown", () => ({ name }));
+    this.read(flag, text, `--${name}`);
   }
 
-  get(name: string): FlagValue {
-    const value = this.#values.get(name);
-    invariant(value !== undefined, "no such flag", () => ({ name }));
-    return value;
+  isGiven(flag: ServerFlagName | NamedFlag): boolean {
+    return this.given.has(nameOf(flag));
   }
 
-  #typed<T extends FlagValue>(name: string, kinds: readonly string[]): T {
-    const kind = findSetting(name)?.kind;
-    invariant(kind !== undefined && kinds.includes(kind), "flag is of another kind", () => ({ name, kind }));
-    return this.get(name) as T;
+  /** Returns the value of a flag whose name is computed. */
+  get<Name extends ServerFlagName>(name: Name): ServerFields[FlagField<Name>];
+  get(flag: NamedFlag): FlagValue;
+  get(flag: NamedFlag | string): unknown {
+    return Reflect.get(this, flagField(nameOf(flag)));
   }
 
-  string(name: string): string {
-    return this.#typed<string>(name, ["string"]);
-  }
-
-  bool(name: string): boolean {
-    return this.#typed<boolean>(name, ["bool"]);
-  }
-
-  /** Returns a number. Durations are in milliseconds. */
-  number(name: string): number {
-    return this.#typed<number>(name, ["int", "uint", "uint32", "duration"]);
-  }
-
-  strings(name: string): readonly string[] {
-    return this.#typed<readonly string[]>(name, ["strings"]);
-  }
-
-  urls(name: string): readonly MemberUrl[] {
-    return this.#typed<readonly MemberUrl[]>(name, ["urls"]);
-  }
-
-  gates(name: string): Gates {
-    return this.#typed<Gates>(name, ["gates"]);
+  /** Returns the items of a list of words, or the only value as text. */
+  texts(flag: NamedFlag): string[] {
+    return [this.get(flag)].flat().map(String);
   }
 }
+
+const nameOf = (flag: NamedFlag | string): string => (typeof flag === "string" ? flag : flag.name);
+
+/** The values of all flags, such as `dataDir` for `--data-dir`. */
+export type FlagValues = FlagStore & ServerFields;
+
+export const defaultValues = (): FlagValues => new FlagStore() as FlagValues;

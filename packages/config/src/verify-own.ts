@@ -31,11 +31,11 @@ function zoneProblem(zone: string): string | undefined {
 
 /** Returns why `--initial-cluster` does not tell where the members are now. */
 function addressesProblem(v: FlagValues): string | undefined {
-  const text = v.string("initial-cluster");
+  const text = v.initialCluster;
   if (!v.isGiven("initial-cluster") || text === "") return "it is not set";
   try {
     const cluster = parseInitialCluster(text);
-    const name = v.string("name");
+    const name = v.name;
     if (!cluster.has(name)) return `it does not name this member (--name ${quoteSetting(name)})`;
     const urls = [...cluster.values()].flat().map((url) => url.text);
     const twice = urls.find((url, at) => urls.indexOf(url) !== at);
@@ -47,29 +47,26 @@ function addressesProblem(v: FlagValues): string | undefined {
 }
 
 export function verifyOwn(v: FlagValues, report: (flag: string, message: string) => void): void {
-  const zone = v.isGiven("zone") ? zoneProblem(v.string("zone")) : undefined;
+  const zone = v.isGiven("zone") ? zoneProblem(v.zone) : undefined;
   if (zone !== undefined) report("--zone", zone);
-  if (v.isGiven("node") && !/^\w[\w.-]*$/.test(v.string("node")))
-    report(
-      "--node",
-      `--node ${quoteSetting(v.string("node"))} is no host name; name the machine, or leave the flag out`,
-    );
-  const audit = v.string("audit-log");
+  if (v.isGiven("node") && !/^\w[\w.-]*$/.test(v.node))
+    report("--node", `--node ${quoteSetting(v.node)} is no host name; name the machine, or leave the flag out`);
+  const audit = v.auditLog;
   if (audit.startsWith("-"))
     report("--audit-log", `--audit-log ${quoteSetting(audit)} looks like a flag; write a path, stdout or stderr`);
   if (logFilesOf(v).some((file) => resolve(file) === resolve(audit)))
     report("--audit-log", `--audit-log ${quoteSetting(audit)} is also in --log-outputs; choose a file of its own`);
-  const memory = parseMemoryLimit(v.string("memory-limit"));
+  const memory = parseMemoryLimit(v.memoryLimit);
   if (typeof memory === "string") report("--memory-limit", memory);
-  for (const name of ["ignore-open-ports", "jump-revision"]) {
-    if (!v.isGiven(name) || !v.bool(name) || v.bool("force-new-cluster")) continue;
+  for (const name of ["ignore-open-ports", "jump-revision"] as const) {
+    if (!v.isGiven(name) || !v.get(name) || v.forceNewCluster) continue;
     report(`--${name}`, `--${name} has no effect without --force-new-cluster; leave it out`);
   }
-  if (v.bool("restored") && v.bool("trust-copy")) {
+  if (v.restored && v.trustCopy) {
     const why = "--restored says that the data directory may lack writes, and --trust-copy says that it lacks none";
     report("--trust-copy", `${why}; if you are not sure, give only --restored`);
   }
-  const addresses = v.bool("addresses-changed") ? addressesProblem(v) : undefined;
+  const addresses = v.addressesChanged ? addressesProblem(v) : undefined;
   if (addresses !== undefined) {
     const need = "--addresses-changed takes the new addresses from --initial-cluster";
     report("--addresses-changed", `${need}, but ${addresses}; list every member there as name=peerURL`);

@@ -2,12 +2,14 @@
 import { retainedTimelines, retainedTimelineLines, release } from "@quorate/backup";
 import { escapeControls } from "@quorate/base";
 import { confirm } from "../confirm.ts";
-import type { Context } from "../ctl/context.ts";
+import type { ContextWith } from "../ctl/context.ts";
 import { Exit } from "../io.ts";
 import { expectArguments, writeOutOf } from "../invocation.ts";
+import type { yesOption } from "../shared-options.ts";
+import type { identityOption } from "./flags.ts";
 import { withTarget } from "./invocation.ts";
 
-export async function accept(c: Context): Promise<number> {
+export async function accept(c: ContextWith<typeof identityOption | typeof yesOption>): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   writeOutOf(c);
   const { target, retained, lines } = await withTarget(c, name, async (opened, work) => {

@@ -20,6 +20,7 @@ import { readHead } from "@quorate/keys";
 import { decodeText } from "@quorate/platform";
 import { badArgs, type FlagContext, givenRevision, givenText, throwWithAdvice, withWork } from "../invocation.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
+import type { FromBackupContext, identityOption, PointOptions, timelineOption } from "./flags.ts";
 
 export function throwExplained(error: unknown): never {
   if (error instanceof CorruptError) throw new CommandError(Exit.error, error.message);
@@ -37,7 +38,7 @@ export function timeOfFlag(name: string, text: string): number {
   }
 }
 
-export function restoreRequestOf(c: FlagContext): RestoreRequest {
+export function restoreRequestOf(c: FlagContext<PointOptions>): RestoreRequest {
   const revision = givenRevision(c, "to-revision");
   const time = givenText(c, "to-time");
   const timeline = givenText(c, "history");
@@ -46,7 +47,7 @@ export function restoreRequestOf(c: FlagContext): RestoreRequest {
   return { timeline, atMs: parseTime(time, Date.now()) };
 }
 
-function identitiesOf(c: FlagContext): string | undefined {
+function identitiesOf(c: FlagContext<typeof identityOption>): string | undefined {
   const path = givenText(c, "identity");
   if (path?.includes("AGE-SECRET-KEY-") === true) throw badArgs("--identity takes the name of a file, and not the key");
   try {
@@ -58,7 +59,7 @@ function identitiesOf(c: FlagContext): string | undefined {
 
 /** Like `withWork`, with a target that is open for reading. */
 export function withTarget<Result>(
-  c: FlagContext,
+  c: FlagContext<typeof identityOption>,
   name: string,
   use: (target: BackupTarget, work: LongTask) => Promise<Result>,
 ): Promise<Result> {
@@ -70,14 +71,14 @@ export function withTarget<Result>(
 
 /** Opens the backup in `--from`, and prints afterwards what it lacks. @param key one that the user may read. */
 export async function withBackupPast<Result>(
-  c: FlagContext,
+  c: FromBackupContext,
   client: Client,
   key: Uint8Array | undefined,
   use: (past: BackupPast) => Promise<Result>,
 ): Promise<Result> {
   let past: BackupPast | undefined;
   try {
-    return await withTarget(c, c.options.string("from"), async (target, work) => {
+    return await withTarget(c, c.options.from, async (target, work) => {
       past = await pastInBackup(await readHead(client, work.signal, key), target, restoreRequestOf(c), work);
       return await use(past);
     });
@@ -88,7 +89,7 @@ export async function withBackupPast<Result>(
 
 /** For a command that does not handle the errors of backups. */
 export async function searchHistory(
-  c: FlagContext,
+  c: FlagContext<typeof identityOption | typeof timelineOption>,
   from: string,
   request: Omit<BackupHistoryRequest, "timeline">,
 ): Promise<BackupHistory> {

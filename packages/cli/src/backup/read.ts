@@ -16,11 +16,12 @@ import {
 import { cleanSetting, escapeControls, typedVariableName } from "@quorate/base";
 import { NodeDisk } from "@quorate/platform";
 import { hasOtherBytes } from "../byte-text.ts";
-import type { Context } from "../ctl/context.ts";
+import type { Context, ContextWith } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
 import { asciiTable, columns } from "../print/table.ts";
 import { badArgs, expectArguments, writeOutOf } from "../invocation.ts";
+import type { identityOption, PointOptions } from "./flags.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 
 const stateTexts: Readonly<Record<ListedSpan["state"], string>> = {
@@ -41,7 +42,7 @@ const spanJson = (history: string, { state, first, last, firstMs, lastMs }: List
   to: timeText(lastMs),
 });
 
-export async function listBackup(c: Context): Promise<number> {
+export async function listBackup(c: ContextWith<typeof identityOption>): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = writeOutOf(c, "json", "table");
   const spans: ReturnType<typeof spanJson>[] = [];
@@ -73,12 +74,12 @@ export async function listBackup(c: Context): Promise<number> {
 }
 
 const namesCluster = ({ options, io: { variables } }: Context): boolean =>
-  ["endpoints", "peers", "discovery-srv", "cluster-key", "credentials"].some((name) => options.given(name)) ||
+  options.firstGiven("endpoints", "peers", "discovery-srv", "cluster-key", "credentials") !== undefined ||
   ["QUORATE_PEERS", "QUORATE_CLUSTER_KEY"].some(
     (name) => cleanSetting(variables[typedVariableName(variables, name)] ?? "") !== "",
   );
 
-export async function verifyBackupTarget(c: Context): Promise<number> {
+export async function verifyBackupTarget(c: ContextWith<typeof identityOption>): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   const form = writeOutOf(c, "json");
   const client = await c.statusClient();
@@ -101,7 +102,7 @@ export async function verifyBackupTarget(c: Context): Promise<number> {
   throw new CommandError(Exit.incomplete, "the backup was not compared with the named cluster", advice);
 }
 
-export async function exportFile(c: Context): Promise<number> {
+export async function exportFile(c: ContextWith<PointOptions>): Promise<number> {
   const [name = "", path = ""] = expectArguments(c.args, "a target", "a file name");
   writeOutOf(c);
   const request = restoreRequestOf(c);

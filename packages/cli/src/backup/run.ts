@@ -5,10 +5,11 @@ import { AgentClock, agentSecret, metricsText, newMetrics, openTarget, periodMs,
 import { errorText, hexId, listenHost, type Logger, parseHexId } from "@quorate/base";
 import { Client } from "@quorate/client";
 import { decodeText, limitYoungGeneration, NodeClock } from "@quorate/platform";
-import type { Context } from "../ctl/context.ts";
+import type { ContextWith } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
 import { badArgs, expectArguments, writeOutOf, givenText, withWork } from "../invocation.ts";
+import type { backupRunOptions } from "./flags.ts";
 
 /** The maximum of `--interval`. The alert for an old backup, and the wait of `verify`, assume this limit. */
 const intervalMsMax = 60_000;
@@ -18,32 +19,34 @@ const retryWindowMs = 10_000;
 /** etcd sends up to 1,000 revisions at once. Above this size, the client asks for fragments. */
 const responseBytesMax = 64 * 1024 * 1024;
 
-function period(c: Context, name: string): number {
-  const text = c.options.string(name);
+type RunContext = ContextWith<typeof backupRunOptions>;
+
+function period(c: RunContext, name: "keep" | "accept-keep" | "interval" | "snapshot-interval"): number {
+  const text = c.options.get(name);
   const ms = periodMs(text);
   if (ms !== undefined && ms >= 1000) return ms;
   throw badArgs(`--${name} must be a period of at least 1s, such as 90m, 12h or 14d, not ${JSON.stringify(text)}`);
 }
 
-function keepOf(c: Context): number | undefined {
+function keepOf(c: RunContext): number | undefined {
   if (!c.options.given("keep")) return undefined;
-  return c.options.string("keep") === "forever" ? Number.POSITIVE_INFINITY : period(c, "keep");
+  return c.options.keep === "forever" ? Number.POSITIVE_INFINITY : period(c, "keep");
 }
 
 /** It names the period, so a flag that is left in the settings does not cover the next mistake. */
-function acceptedKeepOf(c: Context): number | undefined {
+function acceptedKeepOf(c: RunContext): number | undefined {
   if (!c.options.given("accept-keep")) return undefined;
   if (!c.options.given("keep")) throw badArgs("--accept-keep needs --keep with the same period");
   return period(c, "accept-keep");
 }
 
-function intervalOf(c: Context): number {
-  const ms = periodMs(c.options.string("interval")) ?? 0;
+function intervalOf(c: RunContext): number {
+  const ms = periodMs(c.options.interval) ?? 0;
   if (ms >= 1000 && ms <= intervalMsMax) return ms;
-  throw badArgs(`--interval must be a period from 1s to 1m, not ${JSON.stringify(c.options.string("interval"))}`);
+  throw badArgs(`--interval must be a period from 1s to 1m, not ${JSON.stringify(c.options.interval)}`);
 }
 
-function acceptedCluster(c: Context): string | undefined {
+function acceptedCluster(c: RunContext): string | undefined {
   const text = givenText(c, "accept-cluster");
   if (text === undefined) return undefined;
   const id = parseHexId(text);
@@ -52,12 +55,12 @@ function acceptedCluster(c: Context): string | undefined {
 }
 
 /** Empty unless the agent logs in with the cluster key. The client has read and checked that file already. */
-function clusterKeyText(c: Context): string {
+function clusterKeyText(c: RunContext): string {
   const path = givenText(c, "cluster-key");
   return path === undefined ? "" : decodeText(c.io.readFile(path));
 }
 
-async function serveMetrics(c: Context, text: () => string): Promise<void> {
+async function serveMetrics(c: RunContext, text: () => string): Promise<void> {
   const address = givenText(c, "metrics-addr");
   if (address === undefined) return;
   const [, host = "", port] = /^(?:http:\/\/)?\[?([^/\]]*)\]?:(\d+)(?:\/|\/metrics)?$/.exec(address) ?? [];
@@ -74,10 +77,10 @@ async function serveMetrics(c: Context, text: () => string): Promise<void> {
   c.own({ close: async () => server.close().closeAllConnections() });
 }
 
-export async function run(c: Context): Promise<number> {
+export async function run(c: RunContext): Promise<number> {
   const [name = ""] = expectArguments(c.args, "a target");
   writeOutOf(c);
-  const recipients = c.options.strings("encrypt-to");
+  const recipients = c.options.encryptTo;
   if (c.options.given("encrypt-to") && recipients.length === 0) throw badArgs("--encrypt-to is empty");
   const metrics = newMetrics();
   const settings = {

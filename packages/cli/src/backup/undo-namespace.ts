@@ -21,32 +21,32 @@ import {
   skipLine,
 } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
-import type { Context } from "../ctl/context.ts";
 import { userOfOptions } from "../ctl/user-of-options.ts";
 import { badArgs, givenText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
 import { noteScan, scanCostFor } from "../keys/scanning.ts";
 import { printedCommand } from "../keys/way-back.ts";
 import { columnLines } from "../print/table.ts";
+import type { UndoContext } from "./flags.ts";
 import { restoreRequestOf, withBackupPast } from "./invocation.ts";
 
 const backupAdvice = "Kubernetes compacts every five minutes. Add --from with the target of `quoratectl backup run`.";
 
-function deletedOf({ options }: Context): number | undefined {
+function deletedOf({ options }: UndoContext): number | undefined {
   if (!options.given("revisions")) return undefined;
-  const text = options.strings("revisions").join();
+  const text = options.revisions.join();
   if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
   throw badArgs(`with --namespace, --revisions takes the one revision that has deleted its key, not ${jsonText(text)}`);
 }
 
-function prefixOf({ options, args }: Context): string {
-  const [prefix = "", ...more] = options.strings("prefix");
+function prefixOf({ options, args }: UndoContext): string {
+  const [prefix = "", ...more] = options.prefix;
   if (args.length > 0) throw badArgs(`--namespace takes one name, and no key such as ${jsonText(args[0])}`);
   if (more.length > 0) throw badArgs("with --namespace, --prefix takes the one --etcd-prefix of the API server");
   return textOfBytes(textToBytes(prefix));
 }
 
-export async function planOfNamespace(c: Context, client: Client, name: string): Promise<NamespacePlan> {
+export async function planOfNamespace(c: UndoContext, client: Client, name: string): Promise<NamespacePlan> {
   if (c.options.given("lost-after")) throw badArgs("--namespace and --lost-after exclude each other");
   const { revision, atMs } = restoreRequestOf(c);
   if (c.options.given("revisions") && (revision ?? atMs) !== undefined)
@@ -68,8 +68,8 @@ export async function planOfNamespace(c: Context, client: Client, name: string):
     name,
     deleted,
     readable,
-    isForced: c.options.bool("force"),
-    txnOpsMax: c.options.number("max-txn-ops"),
+    isForced: c.options.force,
+    txnOpsMax: c.options.maxTxnOps,
   };
   const plan = (past: KeyPast, at = revision): Promise<NamespacePlan> =>
     planNamespaceUndo(client, past, { ...request, revision: at });
@@ -113,11 +113,11 @@ export function* namespaceLines({ name, revision, deletions, kinds, skipped }: N
 
 /** Returns the commands for the objects that this form of undo leaves behind. */
 export function* leftBehindAdvice(
-  c: Context,
+  c: UndoContext,
   { name, skipped, revision, earlierRevision }: NamespacePlan,
 ): Generator<string, void> {
-  const given = (...names: string[]): string[] =>
-    names.filter((flag) => c.options.given(flag)).map((flag) => `--${flag} ${shellWord(c.options.string(flag))}`);
+  const given = (...names: ("from" | "history" | "identity")[]): string[] =>
+    names.filter((flag) => c.options.given(flag)).map((flag) => `--${flag} ${shellWord(c.options.get(flag))}`);
   const command = (...words: string[]): string =>
     `  ${printedCommand(c, (flags) => ["undo", ...words, ...given("from", "history", "identity"), ...flags])}`;
   const prefixOption = (key: Uint8Array): string => `--prefix ${keyWord(key)}`;
@@ -126,7 +126,7 @@ export function* leftBehindAdvice(
     yield command(
       `--namespace ${name}`,
       `--to-revision ${earlierRevision}`,
-      ...c.options.strings("prefix").map(textToBytes).map(prefixOption),
+      ...c.options.prefix.map(textToBytes).map(prefixOption),
     );
   }
   const folders = skipped.flatMap(({ key, why }) =>

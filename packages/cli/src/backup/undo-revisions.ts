@@ -12,15 +12,13 @@ import {
   scanCostOf,
   type UndoPlan,
 } from "@quorate/keys";
-import type { Context } from "../ctl/context.ts";
 import { userOfOptions } from "../ctl/user-of-options.ts";
 import { badArgs } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
+import type { UndoContext } from "./flags.ts";
 import { withBackupPast } from "./invocation.ts";
 
-const otherForms = ["to-revision", "to-time", "lost-after", "deleted-only"];
-
-async function ownRanges(c: Context, client: Client): Promise<RequestRange[]> {
+async function ownRanges(c: UndoContext, client: Client): Promise<RequestRange[]> {
   const ranges = await readableRanges(client, userOfOptions(await c.callerOptions()));
   if (ranges !== undefined) c.io.err("Note: the undo covers only the keys that this user may read.\n");
   return ranges ?? [allKeys];
@@ -28,17 +26,17 @@ async function ownRanges(c: Context, client: Client): Promise<RequestRange[]> {
 
 /** @param named undefined if the command line names no keys. */
 export async function planOfRevisions(
-  c: Context,
+  c: UndoContext,
   client: Client,
   named: readonly RequestRange[] | undefined,
 ): Promise<UndoPlan> {
-  const other = otherForms.find((name) => c.options.given(name));
+  const other = c.options.firstGiven("to-revision", "to-time", "lost-after", "deleted-only");
   if (other !== undefined) throw badArgs(`--revisions and --${other} exclude each other`);
-  const text = c.options.strings("revisions").join();
+  const text = c.options.revisions.join();
   const spans = parseRevisionSpans(text);
   if (spans === undefined) throw badArgs(`--revisions must be a list such as 98,100-103, not ${jsonText(text)}`);
   const ranges = named ?? (await ownRanges(c, client));
-  const request = { ranges, spans, isForced: c.options.bool("force"), txnOpsMax: c.options.number("max-txn-ops") };
+  const request = { ranges, spans, isForced: c.options.force, txnOpsMax: c.options.maxTxnOps };
   if (c.options.given("from"))
     return await withBackupPast(c, client, ranges[0]?.key, (past) => planRevertFrom(client, past, past.last, request));
   const cost = await scanCostOf(client, ranges[0]?.key);

@@ -2,10 +2,10 @@
 import type { Client } from "@quorate/client";
 import { findAuthors } from "@quorate/doctor";
 import { allKeys, deletionsIn, lastDeletions, readKey, type RequestRange, type ScanCost } from "@quorate/keys";
-import type { Context } from "../ctl/context.ts";
 import { badArgs } from "../invocation.ts";
 import type { CommandError } from "../io.ts";
 import { noteScan, scanCostFor } from "../keys/scanning.ts";
+import type { UndoContext } from "./flags.ts";
 import { withBackupPast } from "./invocation.ts";
 import { burstsMax, suggestionLines } from "./undo-suggestions.ts";
 
@@ -15,7 +15,7 @@ const repeatAdvice = "Some may be the normal work of programs. Repeat the comman
 export const unconfirmedText = ({ silenceMs }: ScanCost): string =>
   `The search may be incomplete: the member has not confirmed its end within ${silenceMs / 1000} s (--command-timeout).`;
 
-async function searchCluster(c: Context, client: Client, ranges: readonly RequestRange[]): Promise<string[]> {
+async function searchCluster(c: UndoContext, client: Client, ranges: readonly RequestRange[]): Promise<string[]> {
   const [{ key, rangeEnd } = allKeys] = ranges;
   const cost = await scanCostFor(c, client, key);
   if (cost.warning !== undefined && rangeEnd === undefined && (await readKey(client, key, 0)) !== undefined)
@@ -35,7 +35,7 @@ async function searchCluster(c: Context, client: Client, ranges: readonly Reques
   return lines;
 }
 
-function searchBackup(c: Context, client: Client, ranges: readonly RequestRange[]): Promise<string[]> {
+function searchBackup(c: UndoContext, client: Client, ranges: readonly RequestRange[]): Promise<string[]> {
   return withBackupPast(c, client, ranges[0]?.key, async (past) => {
     const first = past.first + 1;
     const lines = suggestionLines(await deletionsIn(past, { ranges, first, last: past.last }, burstsMax), new Map());
@@ -46,7 +46,7 @@ function searchBackup(c: Context, client: Client, ranges: readonly RequestRange[
 
 /** Returns the error for a missing revision. */
 export async function withoutRevision(
-  c: Context,
+  c: UndoContext,
   client: Client,
   ranges: readonly RequestRange[],
   message: string,

@@ -24,7 +24,6 @@ import {
 } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import { confirm } from "../confirm.ts";
-import type { Context } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import {
   givenBackup,
@@ -40,32 +39,33 @@ import {
 import { clusterLine, printAll } from "../keys/output.ts";
 import { noteScan, scanCostFor } from "../keys/scanning.ts";
 import { stoppedAdvice, undoCommand } from "../keys/way-back.ts";
+import type { UndoContext } from "./flags.ts";
 import { printRebuilt, restoreRequestOf, withTarget } from "./invocation.ts";
 import { restartAdvice, skipAdvice } from "./undo-advice.ts";
 import { leftBehindAdvice, namespaceLines, planOfNamespace } from "./undo-namespace.ts";
 import { planOfRevisions } from "./undo-revisions.ts";
 import { unconfirmedText, withoutRevision } from "./undo-search.ts";
 
-function rangesOf({ options, args }: Context): RequestRange[] {
+function rangesOf({ options, args }: UndoContext): RequestRange[] {
   const isPrefix = options.given("prefix");
-  const isAll = options.bool("all-keys");
+  const isAll = options.allKeys;
   if (isPrefix && isAll) throw badArgs("--prefix and --all-keys exclude each other");
   // The user may have put the prefix before the flag, as in `del app/ --prefix`.
-  if (args.length > 0 && options.strings("prefix").some((prefix) => prefix.startsWith("-")))
+  if (args.length > 0 && options.prefix.some((prefix) => prefix.startsWith("-")))
     throw badArgs("here, the prefix comes after its flag, as in: undo --prefix app/");
   expectArguments(args, ...(isPrefix || isAll ? [] : ["--prefix or one key"]));
   if (isAll) return [allKeys];
-  const texts = isPrefix ? options.strings("prefix") : args;
+  const texts = isPrefix ? options.prefix : args;
   if (texts.includes(""))
     throw badArgs("the prefix or key is empty", "To undo the changes of all keys, use --all-keys.");
   const keys = texts.map((text) => textToBytes(text));
   return isPrefix ? rangesOfPrefixes(keys) : keys.map((key) => ({ key }));
 }
 
-async function planOf(c: Context, client: Client, from: string | undefined): Promise<UndoPlan> {
+async function planOf(c: UndoContext, client: Client, from: string | undefined): Promise<UndoPlan> {
   const { options, args } = c;
   if (options.given("revisions")) {
-    const namesKeys = args.length > 0 || options.given("prefix") || options.bool("all-keys");
+    const namesKeys = args.length > 0 || options.given("prefix") || options.allKeys;
     // Otherwise `--revisions 98 99` would look at the key 99, and report success.
     if (args.some((word) => /^[\d,-]+$/.test(word)))
       throw badArgs(
@@ -80,9 +80,9 @@ async function planOf(c: Context, client: Client, from: string | undefined): Pro
   const settings = {
     ranges,
     lostAfter,
-    isDeletedOnly: c.options.bool("deleted-only"),
-    isForced: c.options.bool("force"),
-    txnOpsMax: c.options.number("max-txn-ops"),
+    isDeletedOnly: c.options.deletedOnly,
+    isForced: c.options.force,
+    txnOpsMax: c.options.maxTxnOps,
   };
   if (lostAfter !== undefined && request.timeline === undefined)
     throw badArgs("--lost-after needs --history", "`quoratectl backup list` prints the whole command.");
@@ -138,14 +138,14 @@ async function planOf(c: Context, client: Client, from: string | undefined): Pro
  * Returns the arguments that name the keys in the printed undo command. They are optional there, so a key that looks
  * like a flag or a revision is omitted.
  */
-function scopeWords({ options, args }: Context): string[] {
+function scopeWords({ options, args }: UndoContext): string[] {
   const wordOf = (text: string): string => keyWord(textToBytes(text));
-  if (options.given("prefix")) return options.strings("prefix").map((text) => `--prefix ${wordOf(text)}`);
+  if (options.given("prefix")) return options.prefix.map((text) => `--prefix ${wordOf(text)}`);
   return args.filter((text) => !/^[\d,-]/.test(text)).map(wordOf);
 }
 
 /** Tells whether a skipped key leaves the request unfinished. */
-function isLeft({ options }: Context, { why }: Skipped): boolean {
+function isLeft({ options }: UndoContext, { why }: Skipped): boolean {
   // Locks come and go below a prefix, and are no part of its state.
   if (why === "isLock") return options.given("revisions");
   if (why === "replaced") return false;
@@ -153,15 +153,15 @@ function isLeft({ options }: Context, { why }: Skipped): boolean {
   return why !== "createdAgain" || options.given("lost-after");
 }
 
-function nothingText({ options }: Context, { skipped }: KeyPlan): string {
+function nothingText({ options }: UndoContext, { skipped }: KeyPlan): string {
   const subject = `no ${skipped.length > 0 ? "other " : ""}key`;
   if (options.given("namespace")) return `no ${skipped.length > 0 ? "other " : ""}object of the namespace is missing`;
   if (options.given("revisions")) return `${subject} there still has a change of these revisions`;
   if (options.given("lost-after")) return `${subject} lacks a write`;
-  return `${subject} ${options.bool("deleted-only") ? "of that state is missing" : "there differs from that state"}`;
+  return `${subject} ${options.deletedOnly ? "of that state is missing" : "there differs from that state"}`;
 }
 
-async function apply(c: Context, client: Client, plan: UndoPlan): Promise<Applied> {
+async function apply(c: UndoContext, client: Client, plan: UndoPlan): Promise<Applied> {
   try {
     return await withWork(c.io, (work) => applyUndo(client, plan, stepOf(work, "Writing transactions:")));
   } catch (error) {
@@ -170,9 +170,9 @@ async function apply(c: Context, client: Client, plan: UndoPlan): Promise<Applie
   }
 }
 
-export async function undo(c: Context): Promise<number> {
+export async function undo(c: UndoContext): Promise<number> {
   writeOutOf(c);
-  if (c.options.number("max-txn-ops") === 0) throw badArgs("--max-txn-ops must be at least 1");
+  if (c.options.maxTxnOps === 0) throw badArgs("--max-txn-ops must be at least 1");
   const from = givenBackup(c, "lost-after");
   const name = givenText(c, "namespace");
   const client = await c.client();

@@ -2,7 +2,7 @@ import { Status } from "@quorate/api";
 import { failed, fakeConnect } from "@quorate/client/testing";
 import { expect, test } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
-import { Options, parseOptions, takeVariables } from "../pflag.ts";
+import { defaultOptions, parseOptions, takeVariables } from "../pflag.ts";
 import { sameClusterCommand } from "./advice.ts";
 import { globalOptions } from "./global-options.ts";
 import { runCtl } from "./main.ts";
@@ -76,7 +76,7 @@ test.each([
   ["", { QUORATE_PEERS: "a,b" }, "QUORATE_PEERS=a,b quoratectl undo"],
   ["--endpoints c:1", { QUORATE_PEERS: "a,b" }, "quoratectl undo --endpoints c:1"],
 ])("after the flags '%s' and the variables %j, the command for the same cluster is: %s", (flags, variables, line) => {
-  const options = new Options(globalOptions);
+  const options = defaultOptions(globalOptions);
   parseOptions(flags.split(" ").filter(Boolean), options);
   takeVariables("ETCDCTL_", options, variables, () => undefined);
   expect(sameClusterCommand(options, variables, (given) => ["undo", ...given])).toBe(line);

@@ -2,12 +2,12 @@
 import { type AdvisedCommand, shellWord, splitAtCommands } from "@quorate/api";
 import { cleanSetting, typedVariableName } from "@quorate/base";
 import type { Io } from "../io.ts";
-import type { Options } from "../pflag.ts";
 import { tlsFileFlags, userName } from "./credentials.ts";
+import type { CtlOptions, GlobalFlag } from "./global-options.ts";
 
 export const ctlVariableOf = (flag: string): string => `ETCDCTL_${flag.toUpperCase().replaceAll("-", "_")}`;
 
-const isFromVariable = (flag: string, options: Options, variables: Io["variables"]): boolean =>
+const isFromVariable = (flag: GlobalFlag, options: CtlOptions, variables: Io["variables"]): boolean =>
   !options.isTyped(flag) && (variables[ctlVariableOf(flag)] ?? "") !== "";
 
 /** Returns a variable of `quorate start`, or "". */
@@ -15,13 +15,18 @@ export const memberVariable = (variables: Io["variables"], name: string): string
   cleanSetting(variables[typedVariableName(variables, name)] ?? "");
 
 interface Setting {
-  readonly name: string;
+  readonly name: GlobalFlag;
   /** The value, quoted for a shell. */
   readonly value: string;
 }
 
-const credentialFlags = ["user", ...tlsFileFlags, "insecure-skip-tls-verify", "insecure-transport"];
-const connectionFlags = [
+const credentialFlags: readonly GlobalFlag[] = [
+  "user",
+  ...tlsFileFlags,
+  "insecure-skip-tls-verify",
+  "insecure-transport",
+];
+const connectionFlags: readonly GlobalFlag[] = [
   "endpoints",
   "peers",
   "discovery-srv",
@@ -32,14 +37,8 @@ const connectionFlags = [
 ];
 
 /** Returns the options among `names` that were given. The password is removed from `--user`. */
-function settingsOf(options: Options, names: readonly string[]): Setting[] {
-  const textOf = (name: string): string => {
-    if (name === "user") return userName(options);
-    const kind = options.find(name)?.kind;
-    if (kind === "list") return options.strings(name).join();
-    if (kind === "bool") return String(options.bool(name));
-    return kind === "int" ? String(options.number(name)) : options.string(name);
-  };
+function settingsOf(options: CtlOptions, names: readonly GlobalFlag[]): Setting[] {
+  const textOf = (name: GlobalFlag): string => (name === "user" ? userName(options) : String(options.get(name)));
   return names.filter((name) => options.given(name)).map((name) => ({ name, value: shellWord(textOf(name)) }));
 }
 
@@ -54,7 +53,7 @@ const variableText = ({ name, value }: Setting): string => `${ctlVariableOf(name
  * @param wordsWith returns the words after `quoratectl`, with the given flags among them.
  */
 export function sameClusterCommand(
-  options: Options,
+  options: CtlOptions,
   variables: Io["variables"],
   wordsWith: (flags: readonly string[]) => readonly string[],
 ): string {
@@ -64,14 +63,14 @@ export function sameClusterCommand(
     .filter(({ name }) => name !== "user" && isFromVariable(name, options, variables))
     .map(variableText);
   const peers = memberVariable(variables, "QUORATE_PEERS");
-  if (peers !== "" && !["endpoints", "peers", "discovery-srv"].some((name) => options.given(name)))
+  if (peers !== "" && options.firstGiven("endpoints", "peers", "discovery-srv") === undefined)
     set.unshift(`QUORATE_PEERS=${shellWord(peers)}`);
   const flags = settings.filter(({ name }) => !isFromVariable(name, options, variables)).map(flagText);
   return [...set, "quoratectl", ...wordsWith(flags)].join(" ");
 }
 
 /** Adds the caller's TLS flags and user name to the commands in an explanation, because the server does not know them. */
-export function adaptAdvice(explanation: string, options: Options, variables: Io["variables"]): string {
+export function adaptAdvice(explanation: string, options: CtlOptions, variables: Io["variables"]): string {
   const tls = settingsOf(options, credentialFlags)
     .filter(({ name }) => !isFromVariable(name, options, variables))
     .map(flagText);
@@ -79,7 +78,7 @@ export function adaptAdvice(explanation: string, options: Options, variables: Io
     const after = flags.map(({ name, value }) => `--${name} ${value}`);
     // Keep --peers, because the environment variables may name another cluster.
     if (options.given("peers") && !options.given("endpoints") && !flags.some(({ name }) => name === "endpoints"))
-      after.push(`--peers ${shellWord(options.strings("peers").join())}`);
+      after.push(`--peers ${shellWord(options.peers.join())}`);
     return ["quoratectl", ...after, ...tls].join(" ");
   };
   return splitAtCommands(explanation)

@@ -3,33 +3,34 @@ import { KvError } from "@quorate/api";
 import type { Auth } from "@quorate/client";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
-import type { Option } from "../pflag.ts";
+import type { OptionRow } from "../option.ts";
 import { type AuthOutput, statusOutput } from "../print/auth.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
-import type { Context } from "./context.ts";
+import type { Context, ContextWith } from "./context.ts";
 
-interface AuthCommand {
+interface AuthCommand<Rows> {
   /** The words of the command and its usage, such as `role get <role name>`. */
   readonly line: string;
   readonly help: string;
-  readonly options?: readonly Option[];
+  readonly options?: Rows;
   /** The fewest and the most arguments, and the error for another number. */
   readonly takes: readonly [min: number, max: number, otherwise: string];
   /** Checks the arguments before there is a connection. Returns the request. */
-  prepare(c: Context, first: string, second: string): Request | Promise<Request>;
+  readonly prepare: (c: ContextWith<NoInfer<Rows>>, first: string, second: string) => Request | Promise<Request>;
 }
 
 /** Sends the request of a command. Returns nothing if it prints the result itself, the same in every format. */
 type Request = (auth: Auth) => Promise<AuthOutput | void>;
 
-export function authCommand(command: AuthCommand): CtlCommand {
+export function authCommand<const Rows extends readonly OptionRow[] = []>(command: AuthCommand<Rows>): CtlCommand {
   const [group = "", name = "", ...usage] = command.line.split(" ");
   const [min, max, otherwise] = command.takes;
-  return {
+  return defineCommand<Context, Rows>({
     path: [group, name],
     usage: usage.join(" "),
     help: command.help,
-    options: command.options ?? [],
+    options: command.options ?? ([] as readonly OptionRow[] as Rows),
     async run(c) {
       const printer = c.printer();
       if (c.args.length < min || c.args.length > max) throw new CommandError(Exit.badArgs, otherwise);
@@ -40,7 +41,7 @@ export function authCommand(command: AuthCommand): CtlCommand {
       if (output !== undefined) printer.auth(output);
       return Exit.success;
     },
-  };
+  });
 }
 
 /** Enables authentication. Gives the user root its role, if that is all that is missing. */

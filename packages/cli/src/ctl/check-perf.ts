@@ -5,9 +5,9 @@ import { type Client, prefixEnd } from "@quorate/client";
 import { textToBytes } from "../byte-text.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { ProgressBar } from "../progress.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
-import type { Context } from "./context.ts";
-import { bool, exact, string } from "./options.ts";
+import type { ContextWith } from "./context.ts";
 
 interface Load {
   readonly names: readonly string[];
@@ -83,35 +83,37 @@ export function verdict({ seconds, errors, elapsedMs }: Measured, wantedPerSecon
   return [...lines, lines.every((line) => line.startsWith("PASS")) ? "PASS" : "FAIL"];
 }
 
-async function cleanUp(c: Context, client: Client, prefix: Uint8Array): Promise<void> {
+const checkOptions = [
+  ["load", "string", "s", "Writes per second: s for 150, m for 1,000, l for 8,000, xl for 15,000"],
+  ["prefix", "string", "/etcdctl-check-perf/", "Prefix of the keys; it must be unused", { isExact: true }],
+  ["auto-compact", "bool", "false", "Compact all earlier revisions of all keys afterwards"],
+  ["auto-defrag", "bool", "false", "Defragment the endpoints afterwards"],
+] as const;
+
+async function cleanUp(c: ContextWith<typeof checkOptions>, client: Client, prefix: Uint8Array): Promise<void> {
   const slowly = { timeoutMs: Math.max(c.timeoutMs, 60_000) };
   const revision =
     (await client.deleteRange({ key: prefix, rangeEnd: prefixEnd(prefix) }, slowly)).header?.revision ?? 0;
-  if (c.options.bool("auto-compact")) {
+  if (c.options.autoCompact) {
     c.io.out(`Compacting with revision ${revision}\n`);
     await client.compact({ revision, physical: true }, slowly);
     c.io.out(`Compacted with revision ${revision}\n`);
   }
-  for (const endpoint of c.options.bool("auto-defrag") ? c.endpoints : []) {
+  for (const endpoint of c.options.autoDefrag ? c.endpoints : []) {
     c.io.out(`Defragmenting "${endpoint}"\n`);
     await (await c.client([endpoint])).defragment(slowly);
     c.io.out(`Defragmented "${endpoint}"\n`);
   }
 }
 
-export const checkPerf: CtlCommand = {
+export const checkPerf: CtlCommand = defineCommand({
   path: ["check", "perf"],
   usage: "[options]",
   help: "Writes for 60 seconds, tells whether the cluster is fast enough, and deletes these keys",
-  options: [
-    string("load", "Writes per second: s for 150, m for 1,000, l for 8,000, xl for 15,000", "s"),
-    exact("prefix", "Prefix of the keys; it must be unused", "/etcdctl-check-perf/"),
-    bool("auto-compact", "false", "Compact all earlier revisions of all keys afterwards"),
-    bool("auto-defrag", "false", "Defragment the endpoints afterwards"),
-  ],
+  options: checkOptions,
   async run(c) {
-    const name = c.options.string("load");
-    const text = c.options.string("prefix");
+    const name = c.options.load;
+    const text = c.options.prefix;
     const load = loads.find(({ names }) => names.includes(name));
     if (load === undefined)
       throw new CommandError(Exit.badFeature, `unknown load option ${name}`, "Use s, m, l or xl.");
@@ -134,4 +136,4 @@ export const checkPerf: CtlCommand = {
     c.io.out(`${lines.join("\n")}\n`);
     return lines.at(-1) === "PASS" ? Exit.success : Exit.error;
   },
-};
+});

@@ -31,7 +31,7 @@ const forms: ReadonlyMap<string, Form> = new Map<string, Form>([
 ]);
 
 function formOf({ options }: Context): Form {
-  const form = forms.get(options.string("write-out"));
+  const form = forms.get(options.writeOut);
   if (form === undefined)
     throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple, table or json.");
   return form;

@@ -10,11 +10,12 @@ import {
   type User,
 } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
-import type { Options } from "../pflag.ts";
 import { makePrinter } from "../print/forms.ts";
 import type { Printer } from "../print/printer.ts";
+import type { WithOptions } from "../tool.ts";
 import { adaptAdvice } from "./advice.ts";
 import { openTls, readUser, tlsFileFlags, type FlagPrefix } from "./credentials.ts";
+import type { CtlOptions } from "./global-options.ts";
 import { KeyHint } from "./key-hint.ts";
 
 /** Converts the error of a call to the message and the exit status of etcdctl. */
@@ -38,7 +39,7 @@ export function callText(error: KvError | ClientError): string {
 /** One invocation of quoratectl: its arguments and options, its clients, and its output format. */
 export class Context {
   readonly io: Io;
-  readonly options: Options;
+  readonly options: CtlOptions;
   readonly args: readonly string[];
   /** The endpoints from the command line, from DNS or from the peers. They are final when the command runs. */
   endpoints: readonly string[];
@@ -49,12 +50,7 @@ export class Context {
   readonly #explained: Set<string> = new Set();
   readonly #keyHint: KeyHint;
 
-  constructor(
-    io: Io,
-    options: Options,
-    args: readonly string[],
-    endpoints: readonly string[] = options.strings("endpoints"),
-  ) {
+  constructor(io: Io, options: CtlOptions, args: readonly string[], endpoints: readonly string[] = options.endpoints) {
     this.endpoints = endpoints;
     this.io = io;
     this.options = options;
@@ -70,15 +66,15 @@ export class Context {
   }
 
   get timeoutMs(): number {
-    return this.options.number("command-timeout");
+    return this.options.commandTimeout;
   }
 
   /**
    * Returns the printer for `--write-out`. Call it before any request. @throws CommandError if the format is unknown.
    */
   printer(valueOnly = false): Printer {
-    const form = this.options.string("write-out");
-    const printer = makePrinter(form, this.io, this.options.bool("hex"), valueOnly);
+    const form = this.options.writeOut;
+    const printer = makePrinter(form, this.io, this.options.hex, valueOnly);
     if (printer === undefined) throw new CommandError(Exit.badFeature, "unsupported output format");
     return printer;
   }
@@ -90,19 +86,19 @@ export class Context {
   ): Promise<CallerOptions> {
     if (endpoints.length === 0) throw new CommandError(Exit.badConnection, "etcdclient: no available endpoints");
     const { io, timeoutMs } = this;
-    const token = flagPrefix === "" ? this.options.string("auth-jwt-token") : "";
-    const requestBytesMax = this.options.number("max-request-bytes");
-    const responseBytesMax = this.options.number("max-recv-bytes");
-    const mayLackKey = flagPrefix === "" && !tlsFileFlags.some((flag) => this.options.given(flag));
+    const token = flagPrefix === "" ? this.options.authJwtToken : "";
+    const requestBytesMax = this.options.maxRequestBytes;
+    const responseBytesMax = this.options.maxRecvBytes;
+    const mayLackKey = flagPrefix === "" && this.options.firstGiven(...tlsFileFlags) === undefined;
     return {
       endpoints,
       followMembers,
       connect: mayLackKey ? this.#keyHint.observedConnect(timeoutMs) : io.connect,
       tls: await (this.#tls[flagPrefix] ??= openTls(io, this.options, flagPrefix)),
       timeoutMs,
-      ...(this.options.given("dial-timeout") && { dialTimeoutMs: this.options.number("dial-timeout") }),
-      keepaliveTimeMs: this.options.number("keepalive-time"),
-      keepaliveTimeoutMs: this.options.number("keepalive-timeout"),
+      ...(this.options.given("dial-timeout") && { dialTimeoutMs: this.options.dialTimeout }),
+      keepaliveTimeMs: this.options.keepaliveTime,
+      keepaliveTimeoutMs: this.options.keepaliveTimeout,
       ...(requestBytesMax > 0 ? { requestBytesMax } : {}),
       ...(responseBytesMax > 0 ? { responseBytesMax } : {}),
       ...(token === ""
@@ -203,3 +199,6 @@ export class Context {
     await Promise.all(this.#open.splice(0).map((client) => client.close()));
   }
 }
+
+/** The context of a command that declares further flags. */
+export type ContextWith<Declared> = WithOptions<Context, Declared>;

@@ -17,14 +17,14 @@ export const commandStartOf =
 async function ownRevocations({ options }: Context): Promise<string[]> {
   if (!options.given("cluster-key")) return [];
   const { readClusterKey, revocationsOf, revocationText } = await import("@quorate/platform/cluster-key");
-  return revocationsOf(readClusterKey(options.string("cluster-key"))).map(revocationText);
+  return revocationsOf(readClusterKey(options.clusterKey)).map(revocationText);
 }
 
 /** Returns a diagnosis of the endpoints of an invocation. It is closed together with the context. */
 export async function diagnosisOf(c: Context): Promise<Diagnosis> {
   const options = await c.callerOptions();
   try {
-    const firstMs = Math.max(firstMsMin, c.options.number("dial-timeout"), c.timeoutMs / 4);
+    const firstMs = Math.max(firstMsMin, c.options.dialTimeout, c.timeoutMs / 4);
     const prober = c.own(new EndpointProber(options, { firstMs, lastMs: Math.max(firstMs, c.timeoutMs) }));
     return new Diagnosis(prober, commandStartOf(c), await ownRevocations(c));
   } catch (error) {

@@ -2,13 +2,13 @@ import { silentLogger } from "@quorate/base";
 import { searchSrv } from "@quorate/platform";
 import { discoverSrvEndpoints, GatewayError } from "@quorate/proxy";
 import { CommandError, Exit, type Io } from "../io.ts";
-import type { Options } from "../pflag.ts";
+import type { CtlOptions } from "./global-options.ts";
 
 /** Returns the endpoints of `--discovery-srv`. Their certificates are verified when the client connects. */
-export async function discoverEndpoints(io: Io, options: Options): Promise<string[]> {
+export async function discoverEndpoints(io: Io, options: CtlOptions): Promise<string[]> {
   const discovery = {
-    domain: options.string("discovery-srv"),
-    serviceName: options.string("discovery-srv-name"),
+    domain: options.discoverySrv,
+    serviceName: options.discoverySrvName,
     isInsecure: true,
   };
   const found = await discoverSrvEndpoints(discovery, {
@@ -19,7 +19,7 @@ export async function discoverEndpoints(io: Io, options: Options): Promise<strin
     throw error instanceof GatewayError ? new CommandError(Exit.error, error.message) : error;
   });
   return found.flatMap(({ url }) => {
-    if (options.bool("insecure-discovery") || url.startsWith("https:")) return url;
+    if (options.insecureDiscovery || url.startsWith("https:")) return url;
     io.err(`ignoring discovered insecure endpoint "${url}"\n`);
     return [];
   });

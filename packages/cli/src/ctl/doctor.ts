@@ -19,7 +19,7 @@ export const doctor: CtlCommand = {
       import("../print/report.ts"),
       import("./diagnosis.ts"),
     ]);
-    const print = reportPrinter(c.io, c.options.string("write-out"));
+    const print = reportPrinter(c.io, c.options.writeOut);
     return print(await examine(c));
   },
 };

@@ -3,6 +3,7 @@ import { AbortError } from "@quorate/base";
 import { Election, observeLeaders } from "@quorate/client";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { hold } from "./holding.ts";
@@ -44,19 +45,11 @@ async function observe(c: Context, name: string): Promise<number> {
   }
 }
 
-const elect: CtlCommand = {
+const elect: CtlCommand = defineCommand({
   path: ["elect"],
   usage: "<election-name> [proposal] [-- exec-command arg1 arg2 ...]",
   help: "Takes part in an election and leads until interrupted, or while a command runs; with -l prints the leader",
-  options: [
-    {
-      name: "listen",
-      letter: "l",
-      kind: "bool",
-      fallback: "false",
-      help: "Only print the leader, now and after each change",
-    },
-  ],
+  options: [["listen", "bool", "false", "Only print the leader, now and after each change", { letter: "l" }]],
   async run(c) {
     const { words, command } = namesAndCommand(c.program.words, c.program.command ?? []);
     const [name, proposal] = words;
@@ -64,7 +57,7 @@ const elect: CtlCommand = {
       throw badArgs("elect takes one election name argument and an optional proposal argument");
     }
     if (words.some(hasOtherBytes)) throw badArgs("the election name and the proposal must be valid UTF-8");
-    const isListener = c.options.bool("listen");
+    const isListener = c.options.listen;
     if (isListener && proposal !== undefined) throw badArgs("proposal given but -l is set");
     if (isListener && command.length > 0) throw badArgs("command given but -l is set");
     if (isListener) return observe(c, name);
@@ -84,6 +77,6 @@ const elect: CtlCommand = {
       },
     });
   },
-};
+});
 
 export const electCommands: readonly CtlCommand[] = [elect];

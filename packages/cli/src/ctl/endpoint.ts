@@ -3,23 +3,18 @@ import { durationText, errorText, noMember } from "@quorate/base";
 import { KvError } from "@quorate/api";
 import { ClientError, type Client } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
-import type { Option } from "../pflag.ts";
 import type { EndpointHash, EndpointStatus, EndpointHealth } from "../print/printer.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
-import { callText, type Context } from "./context.ts";
+import { callText, type Context, type ContextWith } from "./context.ts";
 import { longCall } from "./long-call.ts";
 import { findMemberId } from "./member-name.ts";
 
-export const clusterOption: Option = {
-  name: "cluster",
-  kind: "bool",
-  fallback: "false",
-  help: "Use the client URLs of all members",
-};
+export const clusterOption = ["cluster", "bool", "false", "Use the client URLs of all members"] as const;
 
 /** Returns the endpoints of the command line, or with `--cluster` the client URLs of all members. */
-export async function selectedEndpoints(c: Context): Promise<readonly string[]> {
-  if (!c.options.bool("cluster")) return c.endpoints;
+export async function selectedEndpoints(c: ContextWith<typeof clusterOption>): Promise<readonly string[]> {
+  if (!c.options.cluster) return c.endpoints;
   try {
     const list = await (await c.client()).memberList();
     return list.members.flatMap((member) => member.clientUrls);
@@ -76,7 +71,7 @@ async function healthOf(c: Context, endpoint: string): Promise<[EndpointHealth, 
   return [{ endpoint, health: error === "", took: lasted, error }];
 }
 
-const health: CtlCommand = {
+const health: CtlCommand = defineCommand({
   path: ["endpoint", "health"],
   usage: "",
   help: "Checks the health of endpoints with a linearizable read",
@@ -93,9 +88,9 @@ const health: CtlCommand = {
     if (list.some((h) => h.error !== "")) throw new CommandError(Exit.error, "unhealthy cluster");
     return Exit.success;
   },
-};
+});
 
-const status: CtlCommand = {
+const status: CtlCommand = defineCommand({
   path: ["endpoint", "status"],
   usage: "",
   help: "Prints the status of endpoints",
@@ -117,13 +112,13 @@ const status: CtlCommand = {
     printer.status(list);
     return failed ? Exit.error : Exit.success;
   },
-};
+});
 
-const hashkv: CtlCommand = {
+const hashkv: CtlCommand = defineCommand({
   path: ["endpoint", "hashkv"],
   usage: "",
   help: "Prints the hash of the data of each endpoint",
-  options: [clusterOption, { name: "rev", kind: "int", fallback: "0", help: "Last revision to include; 0 means all" }],
+  options: [clusterOption, ["rev", "int", "0", "Last revision to include; 0 means all"]],
   async run(c) {
     const printer = c.printer();
     const list: EndpointHash[] = [];
@@ -131,7 +126,7 @@ const hashkv: CtlCommand = {
     for (const endpoint of await selectedEndpoints(c)) {
       try {
         const client = await c.client([endpoint]);
-        const hash = await longCall(c, client, (options) => client.hashKv(c.options.number("rev"), options));
+        const hash = await longCall(c, client, (options) => client.hashKv(c.options.rev, options));
         list.push({ endpoint, hash });
       } catch (error) {
         if (!isCallFailure(error)) throw error;
@@ -144,7 +139,7 @@ const hashkv: CtlCommand = {
     if (last !== "") throw new CommandError(Exit.error, last);
     return Exit.success;
   },
-};
+});
 
 const moveLeader: CtlCommand = {
   path: ["move-leader"],

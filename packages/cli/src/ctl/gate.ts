@@ -4,7 +4,7 @@ import { AbortError, durationText, escapeControls } from "@quorate/base";
 import { type Caller, Client, isTemporary, type RequestOptions, takeRollCall } from "@quorate/client";
 import { CommandError, Exit, outputColumns } from "../io.ts";
 import { goQuote } from "../print/go-text.ts";
-import { type Context, toCommandError } from "./context.ts";
+import { type Context, type ContextWith, toCommandError } from "./context.ts";
 import { type GateVerdict, isMeantBy, judgeGate } from "./gate-decision.ts";
 import { memberLine } from "./member-name.ts";
 
@@ -20,14 +20,30 @@ export interface GateResult extends GateVerdict {
   readonly status: ClusterStatusResponse;
 }
 
+export const gateOptions = [
+  [
+    "can-stop",
+    "list",
+    "",
+    "Fail unless the cluster keeps its quorum without these members; names or IDs, separated by commas",
+    { isExact: true },
+  ],
+  [
+    "wait",
+    "duration",
+    "0s",
+    "Wait up to this time for --can-stop, or without it until all voters are healthy; then fail",
+  ],
+] as const;
+
 /** Returns undefined without both flags. @throws CommandError for an empty name, which an unset variable leaves. */
-export function gateRequestOf({ options }: Context): GateRequest | undefined {
+export function gateRequestOf({ options }: ContextWith<typeof gateOptions>): GateRequest | undefined {
   if (!options.given("can-stop") && !options.given("wait")) return undefined;
-  const values = options.given("can-stop") ? options.strings("can-stop") : [];
+  const values = options.given("can-stop") ? options.canStop : [];
   const words = values.flatMap((value) => value.split(",")).map((word) => word.trim());
   if (words.includes(""))
     throw new CommandError(Exit.badArgs, "--can-stop has an empty name", "Give names or IDs, as in --can-stop m2,m3.");
-  const waitMs = options.number("wait");
+  const waitMs = options.wait;
   if (waitMs < 0) throw new CommandError(Exit.badArgs, "--wait must not be negative");
   return { words: [...new Set(words)], waitMs };
 }

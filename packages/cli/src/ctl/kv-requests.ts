@@ -5,44 +5,40 @@ import { type LeaseId, toLeaseId } from "@quorate/base";
 import { prefixEnd } from "@quorate/client";
 import { textToBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
-import type { Option, Options } from "../pflag.ts";
+import type { Declaring, Options } from "../pflag.ts";
 import { goQuote } from "../print/go-text.ts";
 import { parseHexLease } from "../numbers.ts";
 
-const bool = (name: string, help: string): Option => ({ name, kind: "bool", fallback: "false", help });
-const int = (name: string, help: string): Option => ({ name, kind: "int", fallback: "0", help });
-const string = (name: string, fallback: string, help: string): Option => ({ name, kind: "string", fallback, help });
+export const putOptions = [
+  ["lease", "string", "0", "ID of the lease to attach to the key, in hexadecimal"],
+  ["prev-kv", "bool", "false", "Print the previous key-value pair"],
+  ["ignore-value", "bool", "false", "Keep the current value and change only the lease"],
+  ["ignore-lease", "bool", "false", "Keep the current lease and change only the value"],
+] as const;
 
-export const putOptions: readonly Option[] = [
-  string("lease", "0", "ID of the lease to attach to the key, in hexadecimal"),
-  bool("prev-kv", "Print the previous key-value pair"),
-  bool("ignore-value", "Keep the current value and change only the lease"),
-  bool("ignore-lease", "Keep the current lease and change only the value"),
-];
+export const getOptions = [
+  ["consistency", "string", "l", "l for linearizable, s for serializable (may be outdated)"],
+  ["order", "string", "", "Order of the results: ASCEND or DESCEND"],
+  ["sort-by", "string", "", "Field to sort by: CREATE, KEY, MODIFY, VALUE or VERSION"],
+  ["limit", "int", "0", "Maximum number of results; 0 means all"],
+  ["prefix", "bool", "false", "Use all keys with this prefix"],
+  ["from-key", "bool", "false", "Use all keys greater than or equal to this key"],
+  ["rev", "int", "0", "Revision to read; 0 means the current one"],
+  ["keys-only", "bool", "false", "Print only keys"],
+  ["count-only", "bool", "false", "Get only the number of keys; needs --write-out=fields"],
+  ["print-value-only", "bool", "false", "Print only values; needs --write-out=simple"],
+  ["min-create-rev", "int", "0", "Minimum create revision"],
+  ["max-create-rev", "int", "0", "Maximum create revision"],
+  ["min-mod-rev", "int", "0", "Minimum modification revision"],
+  ["max-mod-rev", "int", "0", "Maximum modification revision"],
+] as const;
 
-export const getOptions: readonly Option[] = [
-  string("consistency", "l", "l for linearizable, s for serializable (may be outdated)"),
-  string("order", "", "Order of the results: ASCEND or DESCEND"),
-  string("sort-by", "", "Field to sort by: CREATE, KEY, MODIFY, VALUE or VERSION"),
-  int("limit", "Maximum number of results; 0 means all"),
-  bool("prefix", "Use all keys with this prefix"),
-  bool("from-key", "Use all keys greater than or equal to this key"),
-  int("rev", "Revision to read; 0 means the current one"),
-  bool("keys-only", "Print only keys"),
-  bool("count-only", "Get only the number of keys; needs --write-out=fields"),
-  bool("print-value-only", "Print only values; needs --write-out=simple"),
-  int("min-create-rev", "Minimum create revision"),
-  int("max-create-rev", "Maximum create revision"),
-  int("min-mod-rev", "Minimum modification revision"),
-  int("max-mod-rev", "Maximum modification revision"),
-];
-
-export const delOptions: readonly Option[] = [
-  bool("prefix", "Use all keys with this prefix"),
-  bool("prev-kv", "Print the deleted key-value pairs"),
-  bool("from-key", "Use all keys greater than or equal to this key"),
-  bool("range", "Delete a range without the delay of 2 seconds"),
-];
+export const delOptions = [
+  ["prefix", "bool", "false", "Use all keys with this prefix"],
+  ["prev-kv", "bool", "false", "Print the deleted key-value pairs"],
+  ["from-key", "bool", "false", "Use all keys greater than or equal to this key"],
+  ["range", "bool", "false", "Delete a range without the delay of 2 seconds"],
+] as const;
 
 const nul = new Uint8Array(1);
 
@@ -51,18 +47,21 @@ function badArgs(message: string): CommandError {
 }
 
 /** Returns the range of the key, the range end and the flags. */
-function range(args: readonly string[], options: Options): { key: Uint8Array; rangeEnd: Uint8Array } {
-  if (options.bool("prefix") && options.bool("from-key")) {
+function range(
+  args: readonly string[],
+  options: Declaring<"prefix" | "from-key", boolean>,
+): { key: Uint8Array; rangeEnd: Uint8Array } {
+  if (options.prefix && options.fromKey) {
     throw badArgs("`--prefix` and `--from-key` cannot be set at the same time, choose one");
   }
-  const open = options.bool("prefix") || options.bool("from-key");
+  const open = options.prefix || options.fromKey;
   if (args.length > 1 && open) {
     throw badArgs("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
   }
   const key = textToBytes(args[0] as string);
   if (open && key.length === 0) return { key: nul, rangeEnd: nul };
-  if (options.bool("prefix")) return { key, rangeEnd: prefixEnd(key) };
-  if (options.bool("from-key")) return { key, rangeEnd: nul };
+  if (options.prefix) return { key, rangeEnd: prefixEnd(key) };
+  if (options.fromKey) return { key, rangeEnd: nul };
   return { key, rangeEnd: textToBytes(args[1] ?? "") };
 }
 
@@ -88,20 +87,20 @@ const targets: ReadonlyMap<string, number> = new Map([
   ["VERSION", SortTarget.VERSION],
 ]);
 
-function sorting(options: Options): { sortOrder: number; sortTarget: number } {
-  const order = orders.get(options.string("order").toUpperCase());
-  if (order === undefined) throw new CommandError(Exit.badFeature, `bad sort order ${options.string("order")}`);
-  const target = targets.get(options.string("sort-by").toUpperCase());
-  if (target === undefined) throw new CommandError(Exit.badFeature, `bad sort target ${options.string("sort-by")}`);
+function sorting(options: Options<typeof getOptions>): { sortOrder: number; sortTarget: number } {
+  const order = orders.get(options.order.toUpperCase());
+  if (order === undefined) throw new CommandError(Exit.badFeature, `bad sort order ${options.order}`);
+  const target = targets.get(options.sortBy.toUpperCase());
+  if (target === undefined) throw new CommandError(Exit.badFeature, `bad sort target ${options.sortBy}`);
   // The server returns keys in ascending order without sorting.
   if (target === SortTarget.KEY && order === SortOrder.ASCEND) return { sortOrder: SortOrder.NONE, sortTarget: target };
   return { sortOrder: order, sortTarget: target };
 }
 
 /** Returns the bounds of `--min-create-rev` and `--max-create-rev`, or of the same flags for mod revisions. */
-function bounds(options: Options, what: "create" | "mod"): { min: number; max: number } {
-  const min = Math.max(0, options.number(`min-${what}-rev`));
-  const max = Math.max(0, options.number(`max-${what}-rev`));
+function bounds(options: Options<typeof getOptions>, what: "create" | "mod"): { min: number; max: number } {
+  const min = Math.max(0, options.get(`min-${what}-rev`));
+  const max = Math.max(0, options.get(`max-${what}-rev`));
   if (max > 0 && min > max) {
     const word = what === "create" ? "Create" : "Mod";
     throw new CommandError(Exit.badFeature, `getMin${word}Rev(=${min}) > getMax${word}Rev(=${max})`);
@@ -109,22 +108,22 @@ function bounds(options: Options, what: "create" | "mod"): { min: number; max: n
   return { min, max };
 }
 
-export function getRequest(args: readonly string[], options: Options): Partial<RangeRequest> {
+export function getRequest(args: readonly string[], options: Options<typeof getOptions>): Partial<RangeRequest> {
   if (args.length === 0) throw badArgs("get command needs one argument as key and an optional argument as range_end");
-  if (options.bool("keys-only") && options.bool("count-only")) {
+  if (options.keysOnly && options.countOnly) {
     throw badArgs("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
   }
-  const serializable = parseIsSerializable(options.string("consistency"));
+  const serializable = parseIsSerializable(options.consistency);
   const created = bounds(options, "create");
   const modified = bounds(options, "mod");
   return {
     ...range(args, options),
     ...sorting(options),
     serializable,
-    limit: options.number("limit"),
-    revision: Math.max(0, options.number("rev")),
-    keysOnly: options.bool("keys-only"),
-    countOnly: options.bool("count-only"),
+    limit: options.limit,
+    revision: Math.max(0, options.rev),
+    keysOnly: options.keysOnly,
+    countOnly: options.countOnly,
     minCreateRevision: created.min,
     maxCreateRevision: created.max,
     minModRevision: modified.min,
@@ -132,11 +131,11 @@ export function getRequest(args: readonly string[], options: Options): Partial<R
   };
 }
 
-export function delRequest(args: readonly string[], options: Options): Partial<DeleteRangeRequest> {
+export function delRequest(args: readonly string[], options: Options<typeof delOptions>): Partial<DeleteRangeRequest> {
   if (args.length === 0 || args.length > 2) {
     throw badArgs("del command needs one argument as key and an optional argument as range_end");
   }
-  return { ...range(args, options), prevKv: options.bool("prev-kv") };
+  return { ...range(args, options), prevKv: options.prevKv };
 }
 
 function leaseId(text: string): LeaseId {
@@ -152,13 +151,13 @@ function leaseId(text: string): LeaseId {
  */
 export async function putRequest(
   args: readonly string[],
-  options: Options,
+  options: Options<typeof putOptions>,
   readValue: () => Promise<Uint8Array>,
 ): Promise<Partial<PutRequest>> {
   const needs = "put command needs 1 argument and input from stdin or 2 arguments";
   const key = args[0];
   if (key === undefined) throw badArgs(needs);
-  const ignoreValue = options.bool("ignore-value");
+  const ignoreValue = options.ignoreValue;
   if (ignoreValue && args.length > 1) throw badArgs("put command needs only 1 argument when 'ignore-value' is set");
   let value: Uint8Array = new Uint8Array(0);
   if (!ignoreValue) {
@@ -168,9 +167,9 @@ export async function putRequest(
   return {
     key: textToBytes(key),
     value,
-    lease: leaseId(options.string("lease")),
-    prevKv: options.bool("prev-kv"),
+    lease: leaseId(options.lease),
+    prevKv: options.prevKv,
     ignoreValue,
-    ignoreLease: options.bool("ignore-lease"),
+    ignoreLease: options.ignoreLease,
   };
 }

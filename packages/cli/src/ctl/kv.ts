@@ -6,11 +6,11 @@ import type { CtlCommand } from "./command.ts";
 import { delOptions, delRequest, getOptions, getRequest, putOptions, putRequest } from "./kv-requests.ts";
 import { longCall } from "./long-call.ts";
 import { parseDecimal } from "../numbers.ts";
-import { bool } from "./options.ts";
+import { defineCommand } from "../tool.ts";
 
 const delPauseMs = 2000;
 
-const put: CtlCommand = {
+const put: CtlCommand = defineCommand({
   path: ["put"],
   usage: "[options] <key> <value> (<value> can also be given from stdin)",
   help: "Sets the value of a key",
@@ -21,7 +21,7 @@ const put: CtlCommand = {
     printer.put(await c.ask((await c.client()).put(request)));
     return Exit.success;
   },
-};
+});
 
 async function joinParts(parts: AsyncIterable<RangeResponse>): Promise<RangeResponse> {
   const kvs: Uint8Array[] = [];
@@ -30,21 +30,19 @@ async function joinParts(parts: AsyncIterable<RangeResponse>): Promise<RangeResp
   return { ...last, kvs };
 }
 
-const get: CtlCommand = {
+const get: CtlCommand = defineCommand({
   path: ["get"],
   usage: "[options] <key> [range_end]",
   help: "Gets a key or a range of keys",
-  options: [...getOptions, bool("stream", "false", "Receive the keys in parts; needs Quorate or etcd 3.7")],
+  options: [...getOptions, ["stream", "bool", "false", "Receive the keys in parts; needs Quorate or etcd 3.7"]],
   async run(c) {
-    const valueOnly = c.options.bool("print-value-only");
+    const valueOnly = c.options.printValueOnly;
     const printer = c.printer(valueOnly);
     const client = await c.client();
     const request = getRequest(c.args, c.options);
-    const response = await c.ask(
-      c.options.bool("stream") ? joinParts(client.rangeStream(request)) : client.range(request),
-    );
-    const form = c.options.string("write-out");
-    if (c.options.bool("count-only") && form !== "fields") {
+    const response = await c.ask(c.options.stream ? joinParts(client.rangeStream(request)) : client.range(request));
+    const form = c.options.writeOut;
+    if (c.options.countOnly && form !== "fields") {
       throw new CommandError(Exit.badArgs, "--count-only is only for `--write-out=fields`");
     }
     if (valueOnly && form !== "simple") {
@@ -53,7 +51,7 @@ const get: CtlCommand = {
     printer.get(response);
     return Exit.success;
   },
-};
+});
 
 /**
  * Warns before `del` deletes a range, and gives the user time to interrupt: a second argument is easily meant as a
@@ -61,10 +59,10 @@ const get: CtlCommand = {
  */
 export async function warnOfRange(
   args: readonly string[],
-  options: { bool(name: string): boolean },
+  options: { readonly range: boolean },
   io: { err(text: string): void; sleep(ms: number): Promise<void> },
 ): Promise<void> {
-  if (args.length < 2 || options.bool("range")) return;
+  if (args.length < 2 || options.range) return;
   const range = `${goQuote(args[0] as string)} and ${goQuote(args[1] as string)}`;
   const interrupt = "Please interrupt the command within next 2 seconds to cancel.";
   const advice = "You can provide `--range` flag to avoid the delay.";
@@ -72,15 +70,15 @@ export async function warnOfRange(
   await io.sleep(delPauseMs);
 }
 
-const del: CtlCommand = {
+const del: CtlCommand = defineCommand({
   path: ["del"],
   usage: "[options] <key> [range_end]",
   help: "Deletes a key or the range of keys [key, range_end)",
-  options: [...delOptions, bool("dry-run", "false", "Only show what would be deleted")],
+  options: [...delOptions, ["dry-run", "bool", "false", "Only show what would be deleted"]],
   async run(c) {
     const printer = c.printer();
     const request = delRequest(c.args, c.options);
-    if (c.options.bool("dry-run")) {
+    if (c.options.dryRun) {
       printer.del(await c.ask((await import("../keys/deletion.ts")).dryRunOfDeletion(c, request)));
       return Exit.success;
     }
@@ -91,7 +89,7 @@ const del: CtlCommand = {
       (await import("../keys/deletion.ts")).printUndoOfDeletion(c, response.header.revision);
     return Exit.success;
   },
-};
+});
 
 /** Parses a signed decimal number. The error has Go's text. */
 function decimal(text: string): number {
@@ -100,31 +98,24 @@ function decimal(text: string): number {
   throw new CommandError(Exit.error, `strconv.ParseInt: parsing ${goQuote(text)}: ${value.why}`);
 }
 
-const compaction: CtlCommand = {
+const compaction: CtlCommand = defineCommand({
   path: ["compaction"],
   alias: "compact",
   usage: "[options] <revision>",
   help: "Deletes old revisions of all keys",
-  options: [
-    {
-      name: "physical",
-      kind: "bool",
-      fallback: "false",
-      help: "Wait until the member has deleted them from its database",
-    },
-  ],
+  options: [["physical", "bool", "false", "Wait until the member has deleted them from its database"]],
   async run(c) {
     c.printer();
     if (c.args.length !== 1) throw new CommandError(Exit.badArgs, "compaction command needs 1 argument");
     const revision = decimal(c.args[0] as string);
     const client = await c.client();
-    const request = { revision, physical: c.options.bool("physical") };
+    const request = { revision, physical: c.options.physical };
     await c.ask(
       request.physical ? longCall(c, client, (options) => client.compact(request, options)) : client.compact(request),
     );
     c.io.out(`compacted revision ${revision}\n`);
     return Exit.success;
   },
-};
+});
 
 export const kvCommands: readonly CtlCommand[] = [put, get, del, compaction];

@@ -6,6 +6,7 @@ import { goQuote } from "../print/go-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { parseDecimal, parseHexLease } from "../numbers.ts";
+import { defineCommand } from "../tool.ts";
 
 function badArgs(message: string): CommandError {
   return new CommandError(Exit.badArgs, message);
@@ -67,19 +68,19 @@ const revoke: CtlCommand = {
   },
 };
 
-const timeToLive: CtlCommand = {
+const timeToLive: CtlCommand = defineCommand({
   path: ["lease", "timetolive"],
   usage: "<leaseID> [options]",
   help: "Prints the remaining TTL of a lease, and its keys with --keys",
-  options: [{ name: "keys", kind: "bool", fallback: "false", help: "Print the keys of the lease" }],
+  options: [["keys", "bool", "false", "Print the keys of the lease"]],
   async run(c) {
     const id = leaseArgument(c, "lease timetolive command needs lease ID as argument");
     const printer = c.printer();
-    const withKeys = c.options.bool("keys");
+    const withKeys = c.options.keys;
     printer.leaseTimeToLive(await askConnected((await c.client()).leaseTimeToLive(id, withKeys)), withKeys);
     return Exit.success;
   },
-};
+});
 
 const list: CtlCommand = {
   path: ["lease", "list"],
@@ -93,16 +94,16 @@ const list: CtlCommand = {
   },
 };
 
-const keepAlive: CtlCommand = {
+const keepAlive: CtlCommand = defineCommand({
   path: ["lease", "keep-alive"],
   usage: "[options] <leaseID>",
   help: "Renews a lease until interrupted; fails when the lease is lost",
-  options: [{ name: "once", kind: "bool", fallback: "false", help: "Renew the lease only once" }],
+  options: [["once", "bool", "false", "Renew the lease only once"]],
   async run(c) {
     const id = leaseArgument(c, "lease keep-alive command needs lease ID as argument");
     const printer = c.printer();
     const client = await c.lastingClient();
-    if (c.options.bool("once")) {
+    if (c.options.once) {
       printer.leaseKeepAlive(await askConnected(client.leaseKeepAliveOnce(id)));
       return Exit.success;
     }
@@ -114,9 +115,9 @@ const keepAlive: CtlCommand = {
     } catch (error) {
       throw toCommandError(error, Exit.badConnection);
     }
-    if (c.options.string("write-out") === "simple") c.io.out(`lease ${leaseHex(id)} expired or revoked.\n`);
+    if (c.options.writeOut === "simple") c.io.out(`lease ${leaseHex(id)} expired or revoked.\n`);
     throw new CommandError(Exit.error, `lease ${leaseHex(id)} has ended, or was not renewed in time`);
   },
-};
+});
 
 export const leaseCommands: readonly CtlCommand[] = [grant, revoke, timeToLive, list, keepAlive];

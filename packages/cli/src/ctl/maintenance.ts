@@ -2,6 +2,7 @@
 import { durationText } from "@quorate/base";
 import { AlarmAction, type AlarmResponse, newAlarmResponse } from "@quorate/api";
 import { CommandError, Exit } from "../io.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
 import { clusterOption, selectedEndpoints, isCallFailure, failureText } from "./endpoint.ts";
@@ -49,7 +50,7 @@ const alarmDisarm: CtlCommand = {
   },
 };
 
-const defrag: CtlCommand = {
+const defrag: CtlCommand = defineCommand({
   path: ["defrag"],
   usage: "",
   help: "Defragments the databases of the endpoints one after the other, to free disk space",
@@ -74,6 +75,6 @@ const defrag: CtlCommand = {
     }
     return failed ? Exit.error : Exit.success;
   },
-};
+});
 
 export const maintenanceCommands: readonly CtlCommand[] = [alarmList, alarmDisarm, defrag];

@@ -3,9 +3,19 @@ import { cleanSetting, escapeControls, settingItems } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { textToBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
-import type { Context } from "./context.ts";
-import { bool, exact, string } from "./options.ts";
+import type { ContextWith } from "./context.ts";
+import { destinationOptions } from "./credentials.ts";
+
+const mirrorOptions = [
+  ["prefix", "string", "", "Copy only the keys with this prefix", { isExact: true }],
+  ["dest-prefix", "string", "", "Replace the prefix by this one", { isExact: true }],
+  ["no-dest-prefix", "bool", "false", "Remove the prefix"],
+  ["prune", "bool", "false", "Delete the keys below the prefix of the destination that the source lacks"],
+  ["rev", "int", "0", "Copy only the changes from this revision on"],
+  ["max-txn-ops", "uint", "128", "The --max-txn-ops of the destination"],
+] as const;
 
 const reportMs = 30_000;
 /** On a slow link, a ping waits for the large request before it. Writes have their own deadlines. */
@@ -28,10 +38,10 @@ async function refuseCircle(source: Client, destination: Client, prefix: string,
   );
 }
 
-async function runMirror(c: Context, signal: AbortSignal): Promise<void> {
+async function runMirror(c: ContextWith<typeof mirrorOptions>, signal: AbortSignal): Promise<void> {
   const { options, io } = c;
-  const prefix = options.string("prefix");
-  const newPrefix = options.bool("no-dest-prefix") ? "" : options.string("dest-prefix") || prefix;
+  const prefix = options.prefix;
+  const newPrefix = options.noDestPrefix ? "" : options.destPrefix || prefix;
   const source = await c.lastingClient();
   const destination = await c.lastingClient(settingItems(cleanSetting(c.args[0] as string)), "dest-", {
     // The destination decides how large a request may be.
@@ -42,8 +52,8 @@ async function runMirror(c: Context, signal: AbortSignal): Promise<void> {
   const mirror = new (await import("@quorate/keys")).Mirror(source, destination, {
     prefix: textToBytes(prefix),
     newPrefix: textToBytes(newPrefix),
-    prunes: options.bool("prune"),
-    opsMax: options.number("max-txn-ops"),
+    prunes: options.prune,
+    opsMax: options.maxTxnOps,
     timeoutMs: c.timeoutMs,
     report: (text) => io.err(`${escapeControls(text)}\n`),
   });
@@ -51,39 +61,25 @@ async function runMirror(c: Context, signal: AbortSignal): Promise<void> {
     for (await io.sleep(reportMs, signal); !signal.aborted; await io.sleep(reportMs, signal))
       io.out(`${mirror.count}\n`);
   };
-  const revision = options.number("rev");
+  const revision = options.rev;
   await Promise.race([report(), mirror.run(revision > 1 ? revision : undefined)]);
 }
 
-export const makeMirror: CtlCommand = {
+export const makeMirror: CtlCommand = defineCommand({
   path: ["make-mirror"],
   usage: "[options] <destination>",
   help: "Copies keys to another cluster, and then their changes, until it is interrupted; leases are not copied",
-  options: [
-    exact("prefix", "Copy only the keys with this prefix"),
-    exact("dest-prefix", "Replace the prefix by this one"),
-    bool("no-dest-prefix", "false", "Remove the prefix"),
-    bool("prune", "false", "Delete the keys below the prefix of the destination that the source lacks"),
-    { name: "rev", kind: "int", fallback: "0", help: "Copy only the changes from this revision on" },
-    { name: "max-txn-ops", kind: "uint", fallback: "128", help: "The --max-txn-ops of the destination" },
-    string("dest-cert", "File with the client certificate for the destination"),
-    string("dest-key", "File with the key of this certificate"),
-    string("dest-credentials", "Folder from quorateutl cluster-key issue for the destination"),
-    string("dest-cacert", "File with the CAs of the destination"),
-    bool("dest-insecure-transport", "true", "Connect without TLS, unless a certificate or an https endpoint is given"),
-    exact("dest-user", "User name at the destination, or name:password"),
-    exact("dest-password", "Password, if --dest-user does not contain it"),
-  ],
+  options: [...mirrorOptions, ...destinationOptions],
   async run(c) {
     if (c.args.length !== 1) throw new CommandError(Exit.badArgs, "make-mirror takes one destination argument");
-    if (c.options.bool("no-dest-prefix") && c.options.string("dest-prefix") !== "") {
+    if (c.options.noDestPrefix && c.options.destPrefix !== "") {
       throw new CommandError(
         Exit.badArgs,
         "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one",
       );
     }
-    if (c.options.number("max-txn-ops") < 1) throw new CommandError(Exit.badArgs, "--max-txn-ops must be at least 1");
-    if (c.options.bool("prune") && c.options.number("rev") > 1)
+    if (c.options.maxTxnOps < 1) throw new CommandError(Exit.badArgs, "--max-txn-ops must be at least 1");
+    if (c.options.prune && c.options.rev > 1)
       throw new CommandError(Exit.badArgs, "--prune and --rev exclude each other");
     const { throwWithAdvice } = await import("../invocation.ts");
     const ended = new AbortController();
@@ -94,4 +90,4 @@ export const makeMirror: CtlCommand = {
     );
     return Exit.success;
   },
-};
+});

@@ -12,33 +12,31 @@ import { AbortError } from "@quorate/base";
 import { type ChangeRequest, type Client, type Edit, isUnsupported } from "@quorate/client";
 import { confirm } from "../confirm.ts";
 import { CommandError, Exit, outputColumns } from "../io.ts";
-import type { Option } from "../pflag.ts";
 import { historyText, operationJson, planJson, planText } from "../print/operations.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
-import { type Context, toCommandError } from "./context.ts";
+import { type Context, type ContextWith, toCommandError } from "./context.ts";
 import { removalWarnings } from "./removal-warnings.ts";
 import { editOptions, editsOf, replacementEdits } from "./member-edits.ts";
 import { joinLine, OperationView } from "./operation-view.ts";
 
-const flag = (name: string, help: string): Option => ({ name, kind: "bool", fallback: "false", help });
-
-const applyOptions: readonly Option[] = [
-  { ...flag("yes", "Do not ask"), letter: "y" },
-  { name: "id", kind: "string", fallback: "", help: "Name of the operation. A repeated name gives the first outcome" },
-  flag("no-wait", "Return when the cluster has stored the operation"),
-  flag("allow-lower-tolerance", "Allow a final configuration that survives less than the present one"),
-  {
-    name: "wait-timeout",
-    kind: "duration",
-    fallback: "10m",
-    help: "Give up and remove the new learners if a member does not run, or makes no progress, for this time",
-  },
-];
+const applyOptions = [
+  ["yes", "bool", "false", "Do not ask", { letter: "y" }],
+  ["id", "string", "", "Name of the operation. A repeated name gives the first outcome"],
+  ["no-wait", "bool", "false", "Return when the cluster has stored the operation"],
+  ["allow-lower-tolerance", "bool", "false", "Allow a final configuration that survives less than the present one"],
+  [
+    "wait-timeout",
+    "duration",
+    "10m",
+    "Give up and remove the new learners if a member does not run, or makes no progress, for this time",
+  ],
+] as const;
 
 type Form = "simple" | "table" | "json";
 
 function formOf({ options }: Context): Form {
-  const form = options.string("write-out");
+  const form = options.writeOut;
   if (form === "simple" || form === "table" || form === "json") return form;
   throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple, table or json.");
 }
@@ -60,7 +58,7 @@ async function askQuorate<T>(call: Promise<T>, instead: string): Promise<T> {
  * operation, whose edits may already be applied.
  */
 async function agreeOnPlan(
-  c: Context,
+  c: ContextWith<typeof applyOptions>,
   client: Client,
   request: ChangeRequest,
   print: (text: string) => void,
@@ -104,20 +102,20 @@ async function follow(
   }
 }
 
-function requestOf({ io, options }: Context, edits: readonly Edit[]): ChangeRequest {
-  if (options.given("id") && options.string("id") === "") throw new CommandError(Exit.badArgs, "--id is empty");
-  const waitTimeoutMs = Math.round(options.number("wait-timeout"));
+function requestOf({ io, options }: ContextWith<typeof applyOptions>, edits: readonly Edit[]): ChangeRequest {
+  if (options.given("id") && options.id === "") throw new CommandError(Exit.badArgs, "--id is empty");
+  const waitTimeoutMs = Math.round(options.waitTimeout);
   if (waitTimeoutMs < 1) throw new CommandError(Exit.badArgs, "--wait-timeout must be positive, for example 10m");
   return {
     edits,
-    id: options.string("id"),
-    allowLowerTolerance: options.bool("allow-lower-tolerance"),
+    id: options.id,
+    allowLowerTolerance: options.allowLowerTolerance,
     waitTimeoutMs,
     requestedBy: io.variables["SUDO_USER"] ?? io.variables["USER"] ?? io.variables["USERNAME"] ?? "",
   };
 }
 
-async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
+async function applyEdits(c: ContextWith<typeof applyOptions>, edits: readonly Edit[]): Promise<number> {
   const isJson = formOf(c) === "json";
   // With JSON output, progress goes to stderr, so that stdout has only the final JSON value.
   const print = (text: string): void => (isJson ? c.io.err(text) : c.io.out(text));
@@ -131,11 +129,11 @@ async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
   const startLine = (edit: MemberEdit, operation: Operation): string => joinLine(edit, operation, members, c.endpoints);
   const view = new OperationView(c.io, print, startLine, startsByUnit(members));
   const instead = "Nothing was changed. Leave out --no-wait, so that this tool takes the steps.";
-  const operation = c.options.bool("no-wait")
+  const operation = c.options.noWait
     ? await askQuorate(client.membership.apply(request), instead)
     : await follow(c, client, request, view);
   if (operation === undefined) return Exit.error;
-  if (c.options.bool("no-wait")) {
+  if (c.options.noWait) {
     view.show(operation);
     view.clear();
   }
@@ -149,7 +147,7 @@ async function applyEdits(c: Context, edits: readonly Edit[]): Promise<number> {
   return Exit.success;
 }
 
-const plan: CtlCommand = {
+const plan: CtlCommand = defineCommand({
   path: ["member", "plan"],
   usage: "<edits>",
   help: "Shows the steps of a membership change, and what the cluster survives after each; changes nothing",
@@ -162,23 +160,23 @@ const plan: CtlCommand = {
     else c.io.out(planText(made, form === "table"));
     return Exit.success;
   },
-};
+});
 
-const apply: CtlCommand = {
+const apply: CtlCommand = defineCommand({
   path: ["member", "apply"],
   usage: "<edits> [options]",
   help: "Adds, removes, promotes and demotes members in one change: shows the plan, asks, and executes it",
   options: [...editOptions, ...applyOptions],
   run: async (c) => await applyEdits(c, editsOf(c)),
-};
+});
 
-const replace: CtlCommand = {
+const replace: CtlCommand = defineCommand({
   path: ["member", "replace"],
   usage: "<old name or ID> <NAME=PEER_URL[@ZONE]> [options]",
   help: "Replaces a member by a new one in one change",
   options: applyOptions,
   run: async (c) => await applyEdits(c, replacementEdits(c)),
-};
+});
 
 const cancel: CtlCommand = {
   path: ["member", "cancel"],

@@ -2,19 +2,16 @@
 import { settingItems } from "@quorate/base";
 import type { Edit } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
-import type { Option } from "../pflag.ts";
 import { goQuote } from "../print/go-text.ts";
-import type { Context } from "./context.ts";
+import type { Context, ContextWith } from "./context.ts";
 
-const list = (name: string, help: string): Option => ({ name, kind: "list", fallback: "", help });
-
-export const editOptions: readonly Option[] = [
-  list("add", "Add a voter: NAME=PEER_URL[@ZONE]. Each edit can be repeated"),
-  list("add-learner", "Add a learner, which has no vote: NAME=PEER_URL[@ZONE]"),
-  list("remove", "Remove a member, by name or ID"),
-  list("promote", "Give a learner a vote"),
-  list("demote", "Turn a voter into a learner"),
-];
+export const editOptions = [
+  ["add", "list", "", "Add a voter: NAME=PEER_URL[@ZONE]. Each edit can be repeated"],
+  ["add-learner", "list", "", "Add a learner, which has no vote: NAME=PEER_URL[@ZONE]"],
+  ["remove", "list", "", "Remove a member, by name or ID"],
+  ["promote", "list", "", "Give a learner a vote"],
+  ["demote", "list", "", "Turn a voter into a learner"],
+] as const;
 
 /** @param items `NAME=URL[@ZONE]`. An item without a name is another URL of the member before it. */
 function additions(action: "add" | "add-learner", items: readonly string[]): Edit[] {
@@ -34,17 +31,17 @@ function additions(action: "add" | "add-learner", items: readonly string[]): Edi
 }
 
 /** Returns the edits of `member plan` and `member apply`. */
-export function editsOf({ args, options }: Context): Edit[] {
+export function editsOf({ args, options }: ContextWith<typeof editOptions>): Edit[] {
   const usage = "Give any number of --add NAME=PEER_URL[@ZONE], --add-learner, --remove NAME, --promote and --demote.";
   if (args[0] !== undefined) throw new CommandError(Exit.badArgs, `${goQuote(args[0])} belongs to no flag`, usage);
   // An unset shell variable must not turn a replacement into a removal.
-  const empty = editOptions.find(({ name }) => options.given(name) && options.strings(name).length === 0);
-  if (empty !== undefined) throw new CommandError(Exit.badArgs, `--${empty.name} is empty`, usage);
+  const empty = editOptions.find(([name]) => options.given(name) && options.get(name).length === 0);
+  if (empty !== undefined) throw new CommandError(Exit.badArgs, `--${empty[0]} is empty`, usage);
   const edits = [
-    ...additions("add", options.strings("add")),
-    ...additions("add-learner", options.strings("add-learner")),
+    ...additions("add", options.add),
+    ...additions("add-learner", options.addLearner),
     ...(["remove", "promote", "demote"] as const).flatMap((action) =>
-      options.strings(action).map((member) => ({ action, member })),
+      options.get(action).map((member) => ({ action, member })),
     ),
   ];
   if (edits.length === 0) throw new CommandError(Exit.badArgs, "no edits are given", usage);

@@ -8,10 +8,10 @@ import { connect, type Socket } from "node:net";
 import { errorText } from "@quorate/base";
 import { parseEndpoint } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
-import type { Option, Options } from "../pflag.ts";
 import { memberVariable } from "./advice.ts";
 import { Context } from "./context.ts";
 import { tlsFileFlags } from "./credentials.ts";
+import type { CtlOptions } from "./global-options.ts";
 import { localEndpoints } from "./local-member.ts";
 import { clientUrlsOf, type NamedPeers, namedPeers } from "./named-peers.ts";
 
@@ -59,14 +59,18 @@ async function fitsKey(path: string, endpoints: readonly string[], timeoutMs: nu
 }
 
 /** Finds the endpoints, and sets `--cluster-key` if its variable applies. @throws CommandError */
-export async function contextWithMemberSettings(io: Io, options: Options, words: readonly string[]): Promise<Context> {
+export async function contextWithMemberSettings(
+  io: Io,
+  options: CtlOptions,
+  words: readonly string[],
+): Promise<Context> {
   const variable = (name: string): string => memberVariable(io.variables, name);
-  const timeoutMs = options.number("dial-timeout") || 2000;
-  const hasOwnTls = [...tlsFileFlags, "insecure-skip-tls-verify"].some((name) => options.given(name));
+  const timeoutMs = options.dialTimeout || 2000;
+  const hasOwnTls = options.firstGiven(...tlsFileFlags, "insecure-skip-tls-verify") !== undefined;
   const key = hasOwnTls ? "" : variable("QUORATE_CLUSTER_KEY");
-  const takeKey = (): void => options.set(options.find("cluster-key") as Option, key);
+  const takeKey = (): void => options.replace("cluster-key", key);
   const isTyped = options.given("peers");
-  const list = isTyped ? options.strings("peers").join() : variable("QUORATE_PEERS");
+  const list = isTyped ? options.peers.join() : variable("QUORATE_PEERS");
   const hasPeers = !options.given("endpoints") && (isTyped || list !== "");
   const peersWith = (isTls: boolean, keyPath: string): Promise<NamedPeers> =>
     namedPeers(list, isTls, keyPath, timeoutMs).catch((error: unknown) => {
@@ -76,7 +80,7 @@ export async function contextWithMemberSettings(io: Io, options: Options, words:
   const c = new Context(io, options, words);
   if (hasPeers && (isTyped || (await refuses(c.endpoints.join(), timeoutMs)))) {
     if (key !== "") takeKey();
-    c.endpoints = await clientUrlsOf(await peersWith(isTls, options.string("cluster-key")), !isTyped);
+    c.endpoints = await clientUrlsOf(await peersWith(isTls, options.clusterKey), !isTyped);
     return c;
   }
   const unusable = (error: unknown): void => io.err(`Warning: QUORATE_CLUSTER_KEY is not used: ${errorText(error)}\n`);
@@ -84,7 +88,7 @@ export async function contextWithMemberSettings(io: Io, options: Options, words:
   if (fits === true) takeKey();
   if (!hasPeers) return c;
   // Members may use TLS for their clients, and none between them.
-  const peers = await peersWith(isTls && !/http:/i.test(list), fits === false ? key : options.string("cluster-key"));
+  const peers = await peersWith(isTls && !/http:/i.test(list), fits === false ? key : options.clusterKey);
   c.endpoints = await localEndpoints(c, list, peers, key !== "" && fits !== true);
   return c;
 }

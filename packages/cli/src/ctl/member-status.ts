@@ -3,9 +3,10 @@ import { type ClusterStatusResponse, encodeClusterStatusResponse, fitLines } fro
 import { durationText, escapeControls } from "@quorate/base";
 import { CommandError, Exit, outputColumns } from "../io.ts";
 import { clusterStatusJson, statusText } from "../print/cluster-status.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
-import { awaitGate, type GateRequest, gateRequestOf } from "./gate.ts";
+import { awaitGate, gateOptions, type GateRequest, gateRequestOf } from "./gate.ts";
 
 function print(c: Context, form: string, status: ClusterStatusResponse, gate?: object): void {
   if (form === "json") c.io.out(clusterStatusJson(status, gate));
@@ -37,27 +38,13 @@ async function passGate(c: Context, form: string, request: GateRequest): Promise
   c.io.out(`\n${result} Answered and caught up: ${escapeControls(counted.join(", "))}.\n`);
 }
 
-export const memberStatus: CtlCommand = {
+export const memberStatus: CtlCommand = defineCommand({
   path: ["member", "status"],
   usage: "[options]",
   help: "Shows the health of each member, and what the cluster can lose now; works without a quorum",
-  options: [
-    {
-      name: "can-stop",
-      kind: "list",
-      fallback: "",
-      isExact: true,
-      help: "Fail unless the cluster keeps its quorum without these members; names or IDs, separated by commas",
-    },
-    {
-      name: "wait",
-      kind: "duration",
-      fallback: "0s",
-      help: "Wait up to this time for --can-stop, or without it until all voters are healthy; then fail",
-    },
-  ],
+  options: gateOptions,
   async run(c) {
-    const form = c.options.string("write-out");
+    const form = c.options.writeOut;
     if (!["simple", "table", "json", "protobuf"].includes(form)) {
       throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple, table, json or protobuf.");
     }
@@ -67,4 +54,4 @@ export const memberStatus: CtlCommand = {
     else await passGate(c, form, request);
     return Exit.success;
   },
-};
+});

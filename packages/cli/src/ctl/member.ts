@@ -9,10 +9,10 @@ import {
 } from "@quorate/api";
 import { type MemberId, settingItems, toMemberId } from "@quorate/base";
 import { CommandError, Exit } from "../io.ts";
-import type { Option } from "../pflag.ts";
 import { assignment } from "../print/assignment.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
-import type { Context } from "./context.ts";
+import type { Context, ContextWith } from "./context.ts";
 import { membersBeforeRemoval, removalWarnings } from "./removal-warnings.ts";
 import { parseIsSerializable } from "./kv-requests.ts";
 import { memberChangeCommands } from "./member-change.ts";
@@ -28,10 +28,10 @@ function memberArgument(c: Context): Promise<MemberId> {
   return findMemberId(c, c.args[0] as string, (why) => `bad member ID arg (${why}), expecting ID in Hex`);
 }
 
-const peerUrls: Option = { name: "peer-urls", kind: "string", fallback: "", help: "Peer URLs, separated by commas" };
+const peerUrls = ["peer-urls", "string", "", "Peer URLs, separated by commas"] as const;
 
-function peerUrlsOf(c: Context): string[] {
-  const urls = settingItems(c.options.string("peer-urls"));
+function peerUrlsOf(c: ContextWith<typeof peerUrls>): string[] {
+  const urls = settingItems(c.options.peerUrls);
   if (urls.length === 0) throw badArgs("member peer urls not provided");
   return urls;
 }
@@ -52,19 +52,11 @@ function environment(name: string, urls: string, response: MemberAddResponse): s
   ].join("\n");
 }
 
-const add: CtlCommand = {
+const add: CtlCommand = defineCommand({
   path: ["member", "add"],
   usage: "<memberName> [options]",
   help: "Adds a member to the cluster",
-  options: [
-    peerUrls,
-    {
-      name: "learner",
-      kind: "bool",
-      fallback: "false",
-      help: "Add it as a learner, which has no vote until it is promoted",
-    },
-  ],
+  options: [peerUrls, ["learner", "bool", "false", "Add it as a learner, which has no vote until it is promoted"]],
   async run(c) {
     const printer = c.printer();
     const name = c.args[0];
@@ -73,15 +65,15 @@ const add: CtlCommand = {
       const urls = c.args.filter((arg) => arg.toLowerCase().startsWith("http"));
       throw badArgs(`too many arguments${urls.map((url) => `, did you mean --peer-urls=${url}`).join("")}`);
     }
-    const response = await c.ask((await c.client()).memberAdd(peerUrlsOf(c), c.options.bool("learner")));
+    const response = await c.ask((await c.client()).memberAdd(peerUrlsOf(c), c.options.learner));
     const id = response.member?.id ?? toMemberId(0n);
     printer.memberChange({ kind: "add", id, response, encoded: encodeMemberAddResponse(response) });
-    if (c.options.string("write-out") === "simple") {
+    if (c.options.writeOut === "simple") {
       c.io.out(environment(name, peerUrlsOf(c).join(","), response));
     }
     return Exit.success;
   },
-};
+});
 
 const remove: CtlCommand = {
   path: ["member", "remove"],
@@ -99,7 +91,7 @@ const remove: CtlCommand = {
   },
 };
 
-const update: CtlCommand = {
+const update: CtlCommand = defineCommand({
   path: ["member", "update"],
   usage: "<name or ID> [options]",
   help: "Updates the peer URLs of a member",
@@ -111,7 +103,7 @@ const update: CtlCommand = {
     printer.memberChange({ kind: "update", id, response, encoded: encodeMemberUpdateResponse(response) });
     return Exit.success;
   },
-};
+});
 
 const promote: CtlCommand = {
   path: ["member", "promote"],
@@ -127,26 +119,19 @@ const promote: CtlCommand = {
   },
 };
 
-const list: CtlCommand = {
+const list: CtlCommand = defineCommand({
   path: ["member", "list"],
   usage: "",
   help: "Lists all members: ID, status, name, peer URLs, client URLs, is learner",
-  options: [
-    {
-      name: "consistency",
-      kind: "string",
-      fallback: "l",
-      help: "l for linearizable, s for serializable (may be outdated)",
-    },
-  ],
+  options: [["consistency", "string", "l", "l for linearizable, s for serializable (may be outdated)"]],
   async run(c) {
     const printer = c.printer();
-    const linearizable = !parseIsSerializable(c.options.string("consistency"));
+    const linearizable = !parseIsSerializable(c.options.consistency);
     const response = await c.ask((await c.client()).memberList(linearizable));
     printer.memberList(response, encodeMemberListResponse(response));
     return Exit.success;
   },
-};
+});
 
 export const memberCommands: readonly CtlCommand[] = [
   add,

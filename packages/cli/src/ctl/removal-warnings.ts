@@ -22,7 +22,7 @@ export function removalWarnings(members: readonly MemberHealth[], hasKey = false
  * so that such a line sends only the requests of etcdctl.
  */
 export async function membersBeforeRemoval(c: Context): Promise<readonly MemberHealth[]> {
-  const hasFlag = ["cluster-key", "cert", "credentials", "peers"].some((name) => c.options.given(name));
+  const hasFlag = c.options.firstGiven("cluster-key", "cert", "credentials", "peers") !== undefined;
   if (!hasFlag && c.io.variables["QUORATE_PEERS"] === undefined) return [];
   // The removal itself reports a cluster that does not answer.
   return (await (await c.client()).clusterStatus().catch(() => undefined))?.members ?? [];

@@ -6,17 +6,19 @@ import { CommandError, Exit } from "../io.ts";
 import { changeOutput, rangeText, roleOutput, rolesOutput } from "../print/auth.ts";
 import { authCommand } from "./auth.ts";
 import type { CtlCommand } from "./command.ts";
-import type { Context } from "./context.ts";
-import { bool } from "./options.ts";
+import type { ContextWith } from "./context.ts";
 
 const nul = Uint8Array.of(0);
 const keyOptions = [
-  bool("prefix", "false", "Use all keys with this prefix"),
-  bool("from-key", "false", "Use all keys greater than or equal to this key"),
-];
+  ["prefix", "bool", "false", "Use all keys with this prefix"],
+  ["from-key", "bool", "false", "Use all keys greater than or equal to this key"],
+] as const;
 
-function keysOf({ options }: Context, [text = "", end]: readonly string[]): Pick<Permission, "key" | "rangeEnd"> {
-  const [flag, second] = ["prefix", "from-key"].filter((name) => options.bool(name));
+function keysOf(
+  { options }: ContextWith<typeof keyOptions>,
+  [text = "", end]: readonly string[],
+): Pick<Permission, "key" | "rangeEnd"> {
+  const [flag, second] = (["prefix", "from-key"] as const).filter((name) => options.get(name));
   if (second !== undefined)
     throw new CommandError(Exit.badArgs, "--from-key and --prefix flags are mutually exclusive");
   if (flag !== undefined && end !== undefined)

@@ -8,6 +8,7 @@ import { CommandError, Exit } from "../io.ts";
 import { diskText } from "../system-words.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
 import { ProgressBar } from "../progress.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { getOptions, parseIsSerializable } from "./kv-requests.ts";
@@ -100,11 +101,11 @@ function toSaveError(error: unknown, signal: AbortSignal): CommandError {
   return toCommandError(error, Exit.interrupted);
 }
 
-const save: CtlCommand = {
+const save: CtlCommand = defineCommand({
   path: ["snapshot", "save"],
   usage: "<filename>",
   help: "Saves a copy of a member's database to a file",
-  options: getOptions.filter(({ name }) => name === "consistency"),
+  options: getOptions.filter((row) => row[0] === "consistency"),
   async run(c) {
     const [path, ...rest] = c.args;
     if (path === undefined || rest.length > 0) {
@@ -120,7 +121,7 @@ const save: CtlCommand = {
         `snapshot must be requested to one selected node, not multiple [${list}]`,
       );
     }
-    const linearizable = !parseIsSerializable(c.options.string("consistency"));
+    const linearizable = !parseIsSerializable(c.options.consistency);
     // A large database takes longer than the default timeout.
     const { signal, release } = deadlineOrInterrupt(c, c.options.given("command-timeout") ? c.timeoutMs : undefined);
     try {
@@ -141,6 +142,6 @@ const save: CtlCommand = {
       release();
     }
   },
-};
+});
 
 export const snapshotCommands: readonly CtlCommand[] = [save];

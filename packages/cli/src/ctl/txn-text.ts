@@ -2,7 +2,7 @@
 import { type Compare, CompareResult, CompareTarget, type RequestOp } from "@quorate/api";
 import { goQuoteBytes, toLeaseId } from "@quorate/base";
 import { CommandError, Exit, type Io } from "../io.ts";
-import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
+import { defaultOptions, type Options, parseOptions, UsageError } from "../pflag.ts";
 import { goUnquotePrefix } from "../print/go-text.ts";
 import { warnOfRange } from "./kv.ts";
 import { splitWords } from "./line-words.ts";
@@ -76,25 +76,28 @@ export function parseCompare(line: string): Partial<Compare> {
   return { key, result, target: number[0], [number[1]]: counter };
 }
 
-const operations: Readonly<Record<string, readonly Option[]>> = { put: putOptions, get: getOptions, del: delOptions };
-
 /** Parses one operation. It has the syntax of the commands `put`, `get` and `del`. */
 export async function parseOperation(line: string, io: Pick<Io, "err" | "sleep">): Promise<Partial<RequestOp>> {
   const words = splitWords(line);
   if (words.length < 2) throw invalid(`invalid txn compare request: ${line}`);
-  const name = words[0] as string;
-  const known = Object.hasOwn(operations, name) ? operations[name] : undefined;
-  if (known === undefined) throw invalid(`invalid txn request: ${line}`);
-  const options = new Options(known);
-  let args: string[];
-  try {
-    args = parseOptions(words.slice(1), options);
-  } catch (error) {
-    if (error instanceof UsageError) throw invalid(`invalid txn request: ${line}`);
-    throw error;
+  const argsOf = (options: Options): string[] => {
+    try {
+      return parseOptions(words.slice(1), options);
+    } catch (error) {
+      throw error instanceof UsageError ? invalid(`invalid txn request: ${line}`) : error;
+    }
+  };
+  if (words[0] === "get") {
+    const options = defaultOptions(getOptions);
+    return { requestRange: full(getRequest(argsOf(options), options)) };
   }
-  if (name === "get") return { requestRange: full(getRequest(args, options)) };
-  if (name === "put") return { requestPut: full(await putRequest(args, options, async () => none)) };
+  if (words[0] === "put") {
+    const options = defaultOptions(putOptions);
+    return { requestPut: full(await putRequest(argsOf(options), options, async () => none)) };
+  }
+  if (words[0] !== "del") throw invalid(`invalid txn request: ${line}`);
+  const options = defaultOptions(delOptions);
+  const args = argsOf(options);
   const request = delRequest(args, options);
   await warnOfRange(args, options, io);
   return { requestDeleteRange: full(request) };

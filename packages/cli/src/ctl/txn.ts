@@ -1,12 +1,19 @@
 import type { Compare, RequestOp } from "@quorate/api";
 import { CommandError, Exit } from "../io.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
-import type { Context } from "./context.ts";
+import type { ContextWith } from "./context.ts";
 import { parseCompare, parseOperation } from "./txn-text.ts";
 
+const txnOptions = [["interactive", "bool", "false", "Prompt for the lines", { letter: "i" }]] as const;
+
 /** Reads lines until an empty one. The end of the input before it is an error. */
-async function section<T>(c: Context, prompt: string, parse: (line: string) => T | Promise<T>): Promise<T[]> {
-  if (c.options.bool("interactive")) c.io.out(`${prompt}\n`);
+async function section<T>(
+  c: ContextWith<typeof txnOptions>,
+  prompt: string,
+  parse: (line: string) => T | Promise<T>,
+): Promise<T[]> {
+  if (c.options.interactive) c.io.out(`${prompt}\n`);
   const items: T[] = [];
   for (;;) {
     const line = (await c.io.readLine())?.trim();
@@ -16,11 +23,11 @@ async function section<T>(c: Context, prompt: string, parse: (line: string) => T
   }
 }
 
-const txn: CtlCommand = {
+const txn: CtlCommand = defineCommand({
   path: ["txn"],
   usage: "[options]",
   help: "Reads comparisons and operations from stdin and runs them as one transaction",
-  options: [{ name: "interactive", letter: "i", kind: "bool", fallback: "false", help: "Prompt for the lines" }],
+  options: txnOptions,
   async run(c) {
     const printer = c.printer();
     if (c.args.length !== 0) throw new CommandError(Exit.badArgs, "txn command does not accept argument");
@@ -36,6 +43,6 @@ const txn: CtlCommand = {
     printer.txn(await c.ask((await c.client()).txn(request)));
     return Exit.success;
   },
-};
+});
 
 export const txnCommands: readonly CtlCommand[] = [txn];

@@ -5,19 +5,23 @@ import { warnOfStrayCharacters } from "../pflag.ts";
 import { changeOutput, roleOutput, userOutput, usersOutput } from "../print/auth.ts";
 import { authCommand } from "./auth.ts";
 import type { CtlCommand } from "./command.ts";
-import type { Context } from "./context.ts";
-import { bool, exact } from "./options.ts";
+import type { ContextWith } from "./context.ts";
 
 const badArgs = (message: string): CommandError => new CommandError(Exit.badArgs, message);
 
-const interactive = bool(
+const interactive = [
   "interactive",
+  "bool",
   "true",
   "Ask for the password twice; with false, read one line of standard input",
-);
+] as const;
 
 /** @param given the password from the command line. */
-async function newPassword({ io, options }: Context, name: string, given?: string): Promise<string> {
+async function newPassword(
+  { io, options }: ContextWith<typeof interactive>,
+  name: string,
+  given?: string,
+): Promise<string> {
   const password = given ?? (await io.readSecret(`Password of ${name}: `));
   if (password === "") {
     const advice = "Give a password. For a user that has only a client certificate, use `user add --no-password`.";
@@ -26,10 +30,7 @@ async function newPassword({ io, options }: Context, name: string, given?: strin
   if (hasOtherBytes(password)) throw badArgs("a password must be valid UTF-8");
   if (given !== undefined) return password;
   warnOfStrayCharacters("the password", password, (text) => io.err(text));
-  if (
-    options.bool("interactive") &&
-    (await io.readSecret(`Type password of ${name} again for confirmation: `)) !== password
-  ) {
+  if (options.interactive && (await io.readSecret(`Type password of ${name} again for confirmation: `)) !== password) {
     throw new CommandError(
       Exit.badArgs,
       "given passwords are different",
@@ -45,13 +46,13 @@ export const userCommands: readonly CtlCommand[] = [
     help: "Adds a user",
     options: [
       interactive,
-      exact("new-user-password", "The password; the name may then contain a colon"),
-      bool("no-password", "false", "Add a user that has only a client certificate"),
+      ["new-user-password", "string", "", "The password; the name may then contain a colon", { isExact: true }],
+      ["no-password", "bool", "false", "Add a user that has only a client certificate"],
     ],
     takes: [1, 1, "user add command requires user name as its argument"],
     async prepare(c, word) {
-      const ofFlag = c.options.string("new-user-password");
-      const hasNone = c.options.bool("no-password");
+      const ofFlag = c.options.newUserPassword;
+      const hasNone = c.options.noPassword;
       if (hasNone && ofFlag !== "") throw badArgs("--no-password and --new-user-password exclude each other");
       const name = hasNone || ofFlag !== "" ? word : word.replace(/:.*/s, "");
       if (name === "") throw badArgs("empty user name is not allowed");
@@ -69,11 +70,11 @@ export const userCommands: readonly CtlCommand[] = [
   authCommand({
     line: "user get <user name> [options]",
     help: "Prints the roles of a user",
-    options: [bool("detail", "false", "Print the permissions of these roles")],
+    options: [["detail", "bool", "false", "Print the permissions of these roles"]],
     takes: [1, 1, "user get command requires user name as its argument"],
     prepare: (c, name) => async (auth) => {
       const user = await auth.userGet(name);
-      if (!c.options.bool("detail")) return userOutput(name, user);
+      if (!c.options.detail) return userOutput(name, user);
       c.io.out(`User: ${name}\n`);
       for (const role of user.roles) {
         c.io.out("\n");

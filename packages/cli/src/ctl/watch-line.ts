@@ -2,23 +2,17 @@
 import type { WatchRequest } from "@quorate/client";
 import { prefixEnd } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
-import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
+import { defaultOptions, type Options, parseOptions, UsageError } from "../pflag.ts";
 import { textToBytes } from "../byte-text.ts";
 import { goQuote } from "../print/go-text.ts";
 
-export const watchFlags: readonly Option[] = [
-  {
-    name: "interactive",
-    letter: "i",
-    kind: "bool",
-    fallback: "false",
-    help: "Read commands from stdin: watch and progress",
-  },
-  { name: "prefix", kind: "bool", fallback: "false", help: "Watch all keys with this prefix" },
-  { name: "rev", kind: "int", fallback: "0", help: "First revision to watch; 0 means only new events" },
-  { name: "prev-kv", kind: "bool", fallback: "false", help: "Also print the previous key-value pair" },
-  { name: "progress-notify", kind: "bool", fallback: "false", help: "Print progress notifications of the server" },
-];
+export const watchFlags = [
+  ["interactive", "bool", "false", "Read commands from stdin: watch and progress", { letter: "i" }],
+  ["prefix", "bool", "false", "Watch all keys with this prefix"],
+  ["rev", "int", "0", "First revision to watch; 0 means only new events"],
+  ["prev-kv", "bool", "false", "Also print the previous key-value pair"],
+  ["progress-notify", "bool", "false", "Print progress notifications of the server"],
+] as const;
 
 /** What to watch, and the command to run for each event. */
 export interface WatchWords {
@@ -60,8 +54,11 @@ export function watchWords(
 }
 
 /** Parses the arguments of `watch` in interactive mode. */
-export function parseWatchLine(args: readonly string[]): { options: Options; given: Parameters<typeof watchWords>[0] } {
-  const options = new Options(watchFlags);
+export function parseWatchLine(args: readonly string[]): {
+  options: Options<typeof watchFlags>;
+  given: Parameters<typeof watchWords>[0];
+} {
+  const options = defaultOptions(watchFlags);
   let words: readonly string[];
   try {
     words = parseOptions(args, options);
@@ -74,19 +71,19 @@ export function parseWatchLine(args: readonly string[]): { options: Options; giv
 }
 
 /** @throws CommandError if there is not one key or range, or if options contradict each other. */
-export function watchRequest(words: readonly string[], options: Options): WatchRequest {
+export function watchRequest(words: readonly string[], options: Options<typeof watchFlags>): WatchRequest {
   const [key, rangeEnd] = words;
   if (key === undefined || words.length > 2) throw badArgs("bad number of arguments");
-  if (rangeEnd !== undefined && options.bool("prefix")) {
+  if (rangeEnd !== undefined && options.prefix) {
     throw badArgs("`range_end` and `--prefix` are mutually exclusive");
   }
   const bytes = textToBytes(key);
-  const end = options.bool("prefix") ? prefixEnd(bytes) : textToBytes(rangeEnd ?? "");
+  const end = options.prefix ? prefixEnd(bytes) : textToBytes(rangeEnd ?? "");
   return {
     key: bytes,
     rangeEnd: end,
-    startRevision: options.number("rev"),
-    prevKv: options.bool("prev-kv"),
-    progressNotify: options.bool("progress-notify"),
+    startRevision: options.rev,
+    prevKv: options.prevKv,
+    progressNotify: options.progressNotify,
   };
 }

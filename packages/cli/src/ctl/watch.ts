@@ -6,6 +6,7 @@ import { CommandError, Exit } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { goQuote } from "../print/go-text.ts";
 import type { Printer } from "../print/printer.ts";
+import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context, toCommandError } from "./context.ts";
 import { splitWords } from "./line-words.ts";
@@ -52,7 +53,7 @@ const unauthenticated = 16;
 async function printEvents(client: Client, request: WatchRequest, { command }: WatchWords, c: Context): Promise<void> {
   const printer = c.printer();
   // Only the simple format hides where a response ends. The other formats need complete responses, however large.
-  const whole = c.options.string("write-out") === "simple" ? {} : { fragment: false };
+  const whole = c.options.writeOut === "simple" ? {} : { fragment: false };
   try {
     for await (const batch of client.watch({ ...request, ...whole }, { leaderTimeoutMs: c.timeoutMs })) {
       if (batch.events.length === 0) c.io.out(`progress notify: ${batch.header.revision}\n`);
@@ -116,7 +117,11 @@ async function interact(c: Context, fromVariables: readonly string[]): Promise<n
   });
 }
 
-async function watchOnce(c: Context, options: Options, fromVariables: readonly string[]): Promise<never> {
+async function watchOnce(
+  c: Context,
+  options: Options<typeof watchFlags>,
+  fromVariables: readonly string[],
+): Promise<never> {
   const words = watchWords(c.program, fromVariables);
   const request = watchRequest(words.words, options);
   c.printer();
@@ -124,7 +129,7 @@ async function watchOnce(c: Context, options: Options, fromVariables: readonly s
   throw new CommandError(Exit.interrupted, "watch is canceled by the server");
 }
 
-const watch: CtlCommand = {
+const watch: CtlCommand = defineCommand({
   path: ["watch"],
   usage: "[options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
   help: "Prints events of keys as they happen, and runs a command for each event",
@@ -132,13 +137,11 @@ const watch: CtlCommand = {
   async run(c) {
     const fromVariables = variableWords(c.io.variables);
     try {
-      return await (c.options.bool("interactive")
-        ? interact(c, fromVariables)
-        : watchOnce(c, c.options, fromVariables));
+      return await (c.options.interactive ? interact(c, fromVariables) : watchOnce(c, c.options, fromVariables));
     } catch (error) {
       throw toCommandError(error);
     }
   },
-};
+});
 
 export const watchCommands: readonly CtlCommand[] = [watch];

@@ -5,7 +5,7 @@ import { Client, grpcConnect } from "@quorate/client";
 import { printHelp, printUsageError } from "../help-output.ts";
 import { looksLikeNohup } from "../ignored-signals.ts";
 import { CommandError, Exit } from "../io.ts";
-import { type Option, Options, parseOptions, UsageError } from "../pflag.ts";
+import { defaultOptions, type Options, parseOptions, UsageError } from "../pflag.ts";
 import { processStreams, sizeOf } from "../process-streams.ts";
 import { loadPlan } from "./folder.ts";
 import { isPortFree } from "./free-port.ts";
@@ -24,12 +24,12 @@ import {
   urlColumns,
 } from "./view.ts";
 
-const options: readonly Option[] = [
-  { name: "data-dir", kind: "string", fallback: ".quorate-dev", help: "Directory for data, logs and ports" },
-  { name: "allow-changes", kind: "bool", fallback: "false", help: "Let the console change the cluster" },
-  { name: "members", kind: "string", fallback: "3", help: "Number of members for a command" },
-  { name: "help", letter: "h", kind: "bool", fallback: "false", help: "Print this help" },
-];
+const options = [
+  ["data-dir", "string", ".quorate-dev", "Directory for data, logs and ports"],
+  ["allow-changes", "bool", "false", "Let the console change the cluster"],
+  ["members", "string", "3", "Number of members for a command"],
+  ["help", "bool", "false", "Print this help", { letter: "h" }],
+] as const;
 
 const help = `Starts a test cluster of three members on this machine and shows their state.
 
@@ -179,24 +179,24 @@ class DevCluster {
   }
 }
 
-async function withCommand(command: readonly string[], given: Options): Promise<number> {
+async function withCommand(command: readonly string[], given: Options<typeof options>): Promise<number> {
   if ((command[0] ?? "") === "") throw new UsageError("a command must follow --");
-  for (const name of ["data-dir", "allow-changes"]) {
+  for (const name of ["data-dir", "allow-changes"] as const) {
     if (given.given(name))
       throw new UsageError(`--${name} has no effect with a command, whose cluster lives in memory`);
   }
-  const members = given.string("members").trim();
+  const members = given.members.trim();
   if (!/^[1-9]$/.test(members)) throw new UsageError("--members must be from 1 to 9");
   return await (await import("./with-command.ts")).runWithCluster(command, Number(members));
 }
 
 /** Runs `quorate dev`. `args` are the arguments after `dev`. Returns the exit status. */
 export async function runDev(args: readonly string[]): Promise<number> {
-  const given = new Options(options);
+  const given = defaultOptions(options);
   try {
     const dashes = args.indexOf("--");
     const words = parseOptions(dashes < 0 ? args : args.slice(0, dashes), given);
-    if (given.bool("help")) {
+    if (given.help) {
       printHelp(processStreams, help);
       return Exit.success;
     }
@@ -204,10 +204,10 @@ export async function runDev(args: readonly string[]): Promise<number> {
       throw new UsageError(`unknown argument ${JSON.stringify(words[0])}; write -- before a command`);
     if (dashes >= 0) return await withCommand(args.slice(dashes + 1), given);
     if (given.given("members")) throw new UsageError("--members has an effect only with a command");
-    const folder = resolve(given.string("data-dir"));
+    const folder = resolve(given.dataDir);
     const { plan, isNew } = await loadPlan(folder);
     await checkPorts(plan, folder);
-    await new DevCluster(plan, folder).run(isNew, given.bool("allow-changes"));
+    await new DevCluster(plan, folder).run(isNew, given.allowChanges);
     return Exit.success;
   } catch (error) {
     if (!(error instanceof UsageError) && !(error instanceof CommandError)) throw error;

@@ -14,10 +14,12 @@ import {
   readAccess,
   readAccessFile,
 } from "@quorate/keys";
-import { type Context, toCommandError } from "../ctl/context.ts";
+import { type Context, type ContextWith, toCommandError } from "../ctl/context.ts";
 import { userOfOptions } from "../ctl/user-of-options.ts";
 import { expectArguments, withWork, writeOutOf } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
+import type { yesOption } from "../shared-options.ts";
+import type { accessImportOptions } from "./flags.ts";
 import { confirmImport, readInput } from "./import-input.ts";
 import { base64Of, clusterLine, jsonWithList, printAll, wantsJson } from "./output.ts";
 
@@ -71,20 +73,20 @@ function resultLine({ changes }: AccessPlan, isApplied: boolean): string {
     : "Imported.";
 }
 
-export async function importAccess(c: Context): Promise<number> {
+export async function importAccess(c: ContextWith<typeof accessImportOptions | typeof yesOption>): Promise<number> {
   const { io, options } = c;
   const isJson = wantsJson(c);
   const [path = ""] = expectArguments(c.args, "a file or -");
-  const prunes = options.bool("prune");
+  const prunes = options.prune;
   const file = await readInput(c, path, (bytes) => readAccessFile(bytes, path, prunes));
   const { auth } = await c.client();
   const now = await readAccess(auth);
   const plan = planAccess(now, file, prunes);
   checkNoLockout(plan, now, userOfOptions(await c.callerOptions()));
   const { changes, kept } = plan;
-  const writes = changes.length > 0 && !options.bool("check") && !options.bool("dry-run");
+  const writes = changes.length > 0 && !options.check && !options.dryRun;
   if (!isJson) await printAll(io, previewLines(c, now.clusterId, plan), "\n");
-  else if (writes && !options.bool("yes")) for (const line of previewLines(c, now.clusterId, plan)) io.err(`${line}\n`);
+  else if (writes && !options.yes) for (const line of previewLines(c, now.clusterId, plan)) io.err(`${line}\n`);
 
   if (writes) {
     const expectChanges = async (
@@ -96,13 +98,13 @@ export async function importAccess(c: Context): Promise<number> {
       throw new CommandError(exitCode, "another client has changed users or roles meanwhile", advice);
     };
     await confirmImport(c, path);
-    if (!options.bool("yes")) await expectChanges(changes, Exit.error, "Nothing was changed. Run the import again.");
+    if (!options.yes) await expectChanges(changes, Exit.error, "Nothing was changed. Run the import again.");
     await applyAll(c, auth, changes);
     await expectChanges([], Exit.incomplete, "The cluster differs from the file. Run the import again.");
   }
   const fields = { clusterId: now.clusterId, isApplied: writes, kept };
   await printAll(io, isJson ? jsonWithList(fields, "changes", changes, changeJson) : [`${resultLine(plan, writes)}\n`]);
-  if (options.bool("check") && changes.length > 0)
+  if (options.check && changes.length > 0)
     throw new CommandError(Exit.error, `the cluster differs from the file by ${countText(changes.length, "change")}`);
   return Exit.success;
 }

@@ -2,7 +2,8 @@
 import { decodeKeyValue, type DeleteRangeRequest, type DeleteRangeResponse } from "@quorate/api";
 import { keyText, keyWord } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
-import type { Context } from "../ctl/context.ts";
+import type { Context, ContextWith } from "../ctl/context.ts";
+import type { delOptions } from "../ctl/kv-requests.ts";
 import { keyCountText } from "../invocation.ts";
 import { undoCommand } from "./way-back.ts";
 
@@ -21,8 +22,8 @@ export async function dryRunOfDeletion(
   return { header, deleted: count, prevKvs: prevKv ? kvs : [] };
 }
 
-export function printUndoOfDeletion(c: Context, revision: number): void {
+export function printUndoOfDeletion(c: ContextWith<typeof delOptions>, revision: number): void {
   const [key = ""] = c.args;
-  const scope = c.options.bool("prefix") && key !== "" ? [`--prefix ${keyWord(textToBytes(key))}`] : [];
+  const scope = c.options.prefix && key !== "" ? [`--prefix ${keyWord(textToBytes(key))}`] : [];
   c.io.err(`To go back, until the next compaction: ${undoCommand(c, scope, [revision])}\n`);
 }

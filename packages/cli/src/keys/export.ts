@@ -1,11 +1,12 @@
 import { exportKeys, isCompactedError, rangeOfPrefix, readHead } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
-import type { Context } from "../ctl/context.ts";
+import type { ContextWith } from "../ctl/context.ts";
 import { expectArguments, givenRevision, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
+import type { exportOptions } from "./flags.ts";
 import { slashWarning, wantsJson, withProgress } from "./output.ts";
 
-export async function exportPrefix(c: Context): Promise<number> {
+export async function exportPrefix(c: ContextWith<typeof exportOptions>): Promise<number> {
   const { io } = c;
   const prefix = textToBytes(expectArguments(c.args, 'one prefix ("" for all keys)')[0] ?? "");
   // Only validate the output flags. The export is the same in both formats.

@@ -4,9 +4,9 @@ import { findAuthors } from "@quorate/doctor";
 import { historyOf, type KeyHistory, keyWord, rangeOfPrefix, readHead, type RequestRange } from "@quorate/keys";
 import { textToBytes } from "../byte-text.ts";
 import { sameClusterCommand } from "../ctl/advice.ts";
-import type { Context } from "../ctl/context.ts";
 import { givenBackup, badArgs, expectArguments, givenRevision, givenText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
+import type { HistoryContext } from "./flags.ts";
 import { type RevisionAuthors, historyJson, noteLines, type Origins, tableLines } from "./history-text.ts";
 import { printAll, wantsJson, withProgress } from "./output.ts";
 import { noteScan, scanCostFor } from "./scanning.ts";
@@ -31,14 +31,14 @@ interface Found {
 }
 
 /** Returns a `history` command that forces a scan. It uses --prefix, because a prefix is always scanned. */
-function scanCommand({ options, io }: Context, key: Uint8Array): string {
+function scanCommand({ options, io }: HistoryContext, key: Uint8Array): string {
   const word = keyWord(key);
   return sameClusterCommand(options, io.variables, (flags) =>
     key[0] === 0x2d ? ["history", "--prefix", ...flags, "--", word] : ["history", word, "--prefix", ...flags],
   );
 }
 
-async function sinceOf(c: Context): Promise<Pick<Query, "sinceRevision" | "sinceMs">> {
+async function sinceOf(c: HistoryContext): Promise<Pick<Query, "sinceRevision" | "sinceMs">> {
   const text = givenText(c, "since");
   if (text === undefined || /^\d+$/.test(text))
     return { sinceRevision: givenRevision(c, "since") ?? 1, sinceMs: undefined };
@@ -46,7 +46,7 @@ async function sinceOf(c: Context): Promise<Pick<Query, "sinceRevision" | "since
 }
 
 async function searchCluster(
-  c: Context,
+  c: HistoryContext,
   { range, isDeletedOnly, limit, sinceRevision, sinceMs }: Query,
 ): Promise<Found> {
   const client = await c.client();
@@ -93,7 +93,7 @@ async function searchCluster(
 }
 
 async function searchBackup(
-  c: Context,
+  c: HistoryContext,
   from: string,
   { limit, sinceRevision, sinceMs, ...query }: Query,
 ): Promise<Found> {
@@ -114,13 +114,13 @@ async function searchBackup(
   };
 }
 
-export async function printHistory(c: Context): Promise<number> {
+export async function printHistory(c: HistoryContext): Promise<number> {
   const { io } = c;
-  const isPrefix = c.options.bool("prefix");
+  const isPrefix = c.options.prefix;
   const key = textToBytes(expectArguments(c.args, isPrefix ? "one prefix" : "one key")[0] ?? "");
   if (key.length === 0 && !isPrefix) throw badArgs("the key is empty", "For all keys, add --prefix.");
   const isJson = wantsJson(c);
-  const isDeletedOnly = c.options.bool("deleted");
+  const isDeletedOnly = c.options.deleted;
   const limit = givenRevision(c, "limit");
   const from = givenBackup(c);
   const query = { range: isPrefix ? rangeOfPrefix(key) : { key }, isDeletedOnly, limit, ...(await sinceOf(c)) };

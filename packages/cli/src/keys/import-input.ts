@@ -2,8 +2,9 @@
 import { errorText, escapeControls } from "@quorate/base";
 import { fileBytesMax, KeyFileError } from "@quorate/keys";
 import { confirm } from "../confirm.ts";
-import type { Context } from "../ctl/context.ts";
+import type { Context, ContextWith } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
+import type { yesOption } from "../shared-options.ts";
 
 export const sourceText = (path: string): string => escapeControls(path === "-" ? "standard input" : path);
 
@@ -29,8 +30,8 @@ export async function readInput<Result>(
 }
 
 /** @throws CommandError unless the user agrees to the plan. */
-export async function confirmImport(c: Context, path: string): Promise<void> {
-  if (path === "-" && !c.options.bool("yes")) {
+export async function confirmImport(c: ContextWith<typeof yesOption>, path: string): Promise<void> {
+  if (path === "-" && !c.options.yes) {
     const advice = "Nothing was changed. Standard input has the file, so it cannot answer. Add --yes.";
     throw new CommandError(Exit.error, "the plan was not confirmed", advice);
   }

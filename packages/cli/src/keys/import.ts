@@ -23,9 +23,9 @@ import {
 } from "@quorate/keys";
 import { decodeText } from "@quorate/platform";
 import { textToBytes } from "../byte-text.ts";
-import type { Context } from "../ctl/context.ts";
 import { badArgs, expectArguments, stepOf, withWork, keyCountText } from "../invocation.ts";
 import { CommandError, Exit } from "../io.ts";
+import type { ImportContext } from "./flags.ts";
 import { confirmImport, readInput, sourceText } from "./import-input.ts";
 import { base64Of, clusterLine, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
 import { printedCommand, stoppedAdvice, undoCommand } from "./way-back.ts";
@@ -33,28 +33,28 @@ import { printedCommand, stoppedAdvice, undoCommand } from "./way-back.ts";
 /** The preview of a plan with more keys than this ends with a summary. */
 const shortPlanKeys = 10;
 
-function checkFlags({ options }: Context, prefix: string): void {
-  if (options.number("max-txn-ops") === 0) throw badArgs("--max-txn-ops must be at least 1");
+function checkFlags({ options }: ImportContext, prefix: string): void {
+  if (options.maxTxnOps === 0) throw badArgs("--max-txn-ops must be at least 1");
   // The prefix may be an unset variable in a script.
-  const prunesAll = prefix === "" && options.bool("prune");
-  if (prunesAll && !options.bool("all-keys"))
+  const prunesAll = prefix === "" && options.prune;
+  if (prunesAll && !options.allKeys)
     throw badArgs(
       "the prefix is empty, so --prune would delete all other keys of the cluster",
       "If you want that, add --all-keys.",
     );
-  if (!prunesAll && options.bool("all-keys")) throw badArgs("--all-keys needs --prune and the empty prefix");
+  if (!prunesAll && options.allKeys) throw badArgs("--all-keys needs --prune and the empty prefix");
 }
 
 /** Refuses blank input that may come from a failed export, so that a script does not take it for a success. */
-function checkNotBlank({ options }: Context, path: string, bytes: Uint8Array): void {
+function checkNotBlank({ options }: ImportContext, path: string, bytes: Uint8Array): void {
   if (decodeText(bytes).trim() !== "") return;
-  if (path !== "-" && !options.bool("check") && statSync(path).isFile()) return;
+  if (path !== "-" && !options.check && statSync(path).isFile()) return;
   const advice = "The command that wrote it may have failed. An export of no keys is `{}`.";
   throw new KeyFileError(undefined, "the input is empty", advice);
 }
 
 /** Reads the arguments and the file. It asks no member. */
-async function requestOf(c: Context): Promise<ImportRequest> {
+async function requestOf(c: ImportContext): Promise<ImportRequest> {
   const { io, options } = c;
   const [prefix = "", path = ""] = expectArguments(c.args, "a prefix", "a file or -");
   checkFlags(c, prefix);
@@ -64,8 +64,8 @@ async function requestOf(c: Context): Promise<ImportRequest> {
     const request = {
       prefix: textToBytes(prefix),
       file,
-      prunes: options.bool("prune"),
-      txnOpsMax: options.number("max-txn-ops"),
+      prunes: options.prune,
+      txnOpsMax: options.maxTxnOps,
     };
     checkImport(request);
     const warnings = [
@@ -78,7 +78,7 @@ async function requestOf(c: Context): Promise<ImportRequest> {
   });
 }
 
-function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
+function* previewLines(c: ImportContext, plan: ImportPlan): Generator<string, void> {
   const { clusterId, transactions, basis, kept } = plan;
   yield clusterLine(c, clusterId);
   yield* importLines(plan);
@@ -89,10 +89,14 @@ function* previewLines(c: Context, plan: ImportPlan): Generator<string, void> {
 }
 
 /** Returns this import with another prefix. It lacks --yes, so the user sees its cluster and its plan first. */
-function importCommand(c: Context, prefix: string, keptFlags: readonly string[]): string {
+function importCommand(
+  c: ImportContext,
+  prefix: string,
+  keptFlags: readonly ("prune" | "check" | "dry-run")[],
+): string {
   const [, path = ""] = c.args;
   const words = [prefix === "" ? '""' : keyWord(textToBytes(prefix)), keyWord(textToBytes(path))];
-  const modes = keptFlags.filter((name) => c.options.bool(name)).map((name) => `--${name}`);
+  const modes = keptFlags.filter((name) => c.options.get(name)).map((name) => `--${name}`);
   const needsDashes = prefix.startsWith("-") || /^-./.test(path);
   return printedCommand(c, (flags) =>
     needsDashes ? ["import", ...modes, ...flags, "--", ...words] : ["import", ...words, ...modes, ...flags],
@@ -100,7 +104,7 @@ function importCommand(c: Context, prefix: string, keptFlags: readonly string[])
 }
 
 /** Refuses a plan whose deletions come from a wrong prefix. */
-function checkPrune(c: Context, request: ImportRequest, plan: ImportPlan): void {
+function checkPrune(c: ImportContext, request: ImportRequest, plan: ImportPlan): void {
   const folder = `${c.args[0]}/`;
   // With the empty prefix, --prune would delete all other keys of the cluster.
   if (doublesPrefix(request, plan))
@@ -134,7 +138,7 @@ async function checkAlarms(client: Client, { transactions }: ImportPlan): Promis
 
 const undoScope = (prefix: Uint8Array): string[] => (prefix.length === 0 ? [] : [`--prefix ${keyWord(prefix)}`]);
 
-async function askAndApply(c: Context, client: Client, prefix: Uint8Array, plan: ImportPlan): Promise<Applied> {
+async function askAndApply(c: ImportContext, client: Client, prefix: Uint8Array, plan: ImportPlan): Promise<Applied> {
   await confirmImport(c, c.args[1] ?? "");
   return await withWork(c.io, async (work) => {
     try {
@@ -188,16 +192,16 @@ function* resultLines(
   else yield "Nothing was changed.";
 }
 
-export async function importFile(c: Context): Promise<number> {
+export async function importFile(c: ImportContext): Promise<number> {
   const { io, options } = c;
   const isJson = wantsJson(c);
   const request = await requestOf(c);
   const client = await c.client();
   const plan = await withProgress(io, "Comparing keys:", (progress) => planImport(client, request, progress));
   checkPrune(c, request, plan);
-  const writes = plan.transactions.length > 0 && !options.bool("check") && !options.bool("dry-run");
+  const writes = plan.transactions.length > 0 && !options.check && !options.dryRun;
   if (!isJson) await printAll(io, previewLines(c, plan), "\n");
-  else if (writes && !options.bool("yes")) for (const line of previewLines(c, plan)) io.err(`${line}\n`);
+  else if (writes && !options.yes) for (const line of previewLines(c, plan)) io.err(`${line}\n`);
   const odd = plan.transactions.flat().find(({ key }) => slashWarning(request.prefix, key) !== undefined);
   if (odd !== undefined) io.err(slashWarning(request.prefix, odd.key) ?? "");
 
@@ -207,10 +211,10 @@ export async function importFile(c: Context): Promise<number> {
 
   const skipped = plan.skipped.length + (applied?.skipped.length ?? 0);
   const differing = plan.transactions.flat().length + skipped;
-  if (options.bool("check") && differing > 0)
+  if (options.check && differing > 0)
     throw new CommandError(Exit.error, `the cluster differs from the file in ${keyCountText(differing)}`);
-  if (options.bool("dry-run")) await checkAlarms(client, plan);
-  if (skipped === 0 || options.bool("dry-run")) return Exit.success;
+  if (options.dryRun) await checkAlarms(client, plan);
+  if (skipped === 0 || options.dryRun) return Exit.success;
   throw new CommandError(
     Exit.incomplete,
     `skipped ${keyCountText(skipped)}`,

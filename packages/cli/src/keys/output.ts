@@ -12,7 +12,7 @@ const longWorkMs = 500;
 
 /** Tells whether `-w json` is given. @throws CommandError for other formats. */
 export function wantsJson(c: Context): boolean {
-  if (c.options.bool("hex")) throw badArgs("--hex has no effect on this command");
+  if (c.options.hex) throw badArgs("--hex has no effect on this command");
   return writeOutOf(c, "json") === "json";
 }
 

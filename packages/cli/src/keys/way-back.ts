@@ -2,10 +2,13 @@
 import { revisionSpansText, type StoppedError } from "@quorate/keys";
 import { sameClusterCommand } from "../ctl/advice.ts";
 import type { Context } from "../ctl/context.ts";
+import { maxTxnOpsOption } from "../shared-options.ts";
 
 /** Returns a command for the same cluster, user and size of transactions. */
 export function printedCommand({ options, io }: Context, wordsWith: (flags: readonly string[]) => string[]): string {
-  const size = options.given("max-txn-ops") ? [`--max-txn-ops ${options.number("max-txn-ops")}`] : [];
+  // `del` lacks this flag.
+  const option = options.find(maxTxnOpsOption[0]);
+  const size = option !== undefined && options.given(option) ? [`--${option.name} ${String(options.get(option))}`] : [];
   return sameClusterCommand(options, io.variables, (flags) => wordsWith([...size, ...flags]));
 }
 

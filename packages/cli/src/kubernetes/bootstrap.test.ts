@@ -2,10 +2,9 @@
 import { findCluster } from "@quorate/machine";
 import { afterEach, expect, test } from "vitest";
 import { freePort, Scope, ServerCluster } from "../../../../tests/support/index.ts";
-import { string } from "../ctl/options.ts";
 import { accessOptions, contextOf } from "../lifecycle/context.ts";
-import { initSubcommand, runInit } from "../lifecycle/init.ts";
-import { Options, parseOptions } from "../pflag.ts";
+import { initOptions, runInit } from "../lifecycle/init.ts";
+import { defaultOptions, parseOptions } from "../pflag.ts";
 import { FakeIo } from "../testing/fake-io.ts";
 import { bootstrapOnce } from "./bootstrap.ts";
 import { requestText } from "./decisions.ts";
@@ -21,7 +20,7 @@ async function newJob(meanwhile) {
   member.flags = ["start", ...line, ...member.flags.filter((flag) => !flag.startsWith("--initial-cluster"))];
   member.start();
   const io = new FakeIo();
-  const options = new Options([...accessOptions, ...initSubcommand.options, string("source", "", "")]);
+  const options = defaultOptions([...accessOptions, ...initOptions, ["source", "string", "", ""]]);
   parseOptions([...line, "--source=", "--timeout=60s"], options);
   const c = await contextOf(io, options);
   const stored = { data: undefined };
@@ -47,7 +46,7 @@ test("chart: a job that is withdrawn during its init bootstraps nothing, and a l
 
 test("chart: a job names the value for smaller clusters while it waits for a pod", async () => {
   const io = new FakeIo();
-  const options = new Options([...accessOptions, ...initSubcommand.options]);
+  const options = defaultOptions([...accessOptions, ...initOptions]);
   parseOptions([`--peers=127.0.0.1:${await freePort()}`, "--insecure", "--timeout=100ms"], options);
   const waiting = bootstrapOnce({ name: "q", marks: {}, io }, await contextOf(io, options), request);
   expect(io.output.toString()).toMatch(/Each member needs a worker.*--set spread.nodes=ScheduleAnyway/);

@@ -3,7 +3,8 @@ import { hexId } from "@quorate/base";
 import { findCluster } from "@quorate/machine";
 import type { CommandError } from "../io.ts";
 import type { LifecycleContext } from "../lifecycle/context.ts";
-import { runInit } from "../lifecycle/init.ts";
+import { type initOptions, runInit } from "../lifecycle/init.ts";
+import type { Declaring } from "../pflag.ts";
 import { bootstrapRecordOf, recordBootstrap, refused, type Release } from "./release.ts";
 import {
   asksForNew,
@@ -14,6 +15,8 @@ import {
   type InitRequest,
   requestText,
 } from "./decisions.ts";
+
+type BootstrapContext = LifecycleContext<typeof initOptions> & { readonly options: Declaring<"source"> };
 
 const pendingAdvice =
   "If one stays Pending, `kubectl describe pods` says why. Each member needs a worker node of its own. " +
@@ -54,7 +57,7 @@ export async function checkInitRequest(
 }
 
 /** Returns the present record, if it lets this job bootstrap a cluster. */
-async function allowingRecord(release: Release, c: LifecycleContext, request: InitRequest): Promise<BootstrapRecord> {
+async function allowingRecord(release: Release, c: BootstrapContext, request: InitRequest): Promise<BootstrapRecord> {
   const record = (await bootstrapRecordOf(release)) ?? {};
   // Only a job with --source can be withdrawn. The hook of the chart's first version records no request.
   if (c.options.given("source") && isWithdrawn(record, request))
@@ -66,8 +69,8 @@ async function allowingRecord(release: Release, c: LifecycleContext, request: In
   return record;
 }
 
-export async function bootstrapOnce(release: Release, c: LifecycleContext, request: InitRequest): Promise<void> {
-  const replicas = String(c.options.string("peers").split(",").length);
+export async function bootstrapOnce(release: Release, c: BootstrapContext, request: InitRequest): Promise<void> {
+  const replicas = String(c.options.peers.split(",").length);
   const recordExisting = async (clusterId: string): Promise<void> => {
     const record = (await bootstrapRecordOf(release)) ?? {};
     const next = recordFor(clusterId, record, request);
@@ -76,7 +79,7 @@ export async function bootstrapOnce(release: Release, c: LifecycleContext, reque
     await recordBootstrap(release, { ...next, replicas: record.replicas ?? replicas });
   };
   c.io.out(`Waiting for the pods of the members. ${pendingAdvice}\n`);
-  const existing = await findCluster(c.ports, c.options.number("timeout"));
+  const existing = await findCluster(c.ports, c.options.timeout);
   if (existing !== undefined) return await recordExisting(hexId(existing));
   await allowingRecord(release, c, request);
   // Reading and sending a backup can take minutes, in which the user may upgrade again.

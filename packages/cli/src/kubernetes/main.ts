@@ -1,13 +1,12 @@
 /** `quorate kubernetes`: the jobs of the Helm chart (ADR 17). */
 import { systemConnect } from "../connect.ts";
-import { bool, exact, string } from "../ctl/options.ts";
 import { CommandError, Exit } from "../io.ts";
 import { accessOptions, contextOf } from "../lifecycle/context.ts";
-import { initSubcommand } from "../lifecycle/init.ts";
+import { initOptions } from "../lifecycle/init.ts";
 import { explained } from "../lifecycle/main.ts";
 import { nodeIo } from "../node-io.ts";
-import type { Option, Options } from "../pflag.ts";
-import { type Command, runTool, type Tool } from "../tool.ts";
+import type { Options } from "../pflag.ts";
+import { type Command, defineCommand, runTool, type Tool } from "../tool.ts";
 import { type LabelsAndAnnotations, openKubernetes } from "./api.ts";
 import { bootstrapOnce } from "./bootstrap.ts";
 import { awaitJob } from "./init-job.ts";
@@ -18,29 +17,29 @@ import type { InitRequest } from "./decisions.ts";
 
 type Context = Release & { readonly options: Options };
 
-const releaseOptions: readonly Option[] = [
-  { ...string("name", "The name of the StatefulSet"), required: true },
-  exact("marks", "The labels and annotations of the release, as JSON", "{}"),
-];
-const valueOptions: readonly Option[] = [
-  { name: "users", kind: "list", fallback: "", help: "The users that get a Secret with credentials" },
-  bool("login", "false", "Clients with a password get a Secret too"),
-  string("key-secret", "An existing Secret with the cluster key"),
-  string("replaces", "The ID of a lost cluster that a new one may replace"),
-  exact("source", "Names the backup and its state, for the record of the bootstrap"),
-];
-const jobOption = string("job", "The name of the Job that runs quorate kubernetes init");
+const releaseOptions = [
+  ["name", "string", "", "The name of the StatefulSet", { required: true }],
+  ["marks", "string", "{}", "The labels and annotations of the release, as JSON", { isExact: true }],
+] as const;
+const valueOptions = [
+  ["users", "list", "", "The users that get a Secret with credentials"],
+  ["login", "bool", "false", "Clients with a password get a Secret too"],
+  ["key-secret", "string", "", "An existing Secret with the cluster key"],
+  ["replaces", "string", "", "The ID of a lost cluster that a new one may replace"],
+  ["source", "string", "", "Names the backup and its state, for the record of the bootstrap", { isExact: true }],
+] as const;
+const jobOption = ["job", "string", "", "The name of the Job that runs quorate kubernetes init"] as const;
 
-const secretsIn = (options: Options): WantedSecrets => ({
-  keySecret: options.string("key-secret"),
-  users: [...options.strings("users"), ...(options.bool("login") ? [""] : [])],
+const secretsIn = (options: Options<typeof valueOptions>): WantedSecrets => ({
+  keySecret: options.keySecret,
+  users: [...options.users, ...(options.login ? [""] : [])],
 });
-const initRequestIn = (options: Options): InitRequest => ({
-  replaces: options.string("replaces"),
-  source: options.string("source"),
+const initRequestIn = (options: Options<typeof valueOptions>): InitRequest => ({
+  replaces: options.replaces,
+  source: options.source,
 });
 
-const prepare: Command<Context> = {
+const prepare: Command<Context> = defineCommand({
   path: ["prepare"],
   usage: "",
   help: "Refuses an unsafe change, creates the Secrets that are missing, and removes the members above --replicas",
@@ -48,60 +47,61 @@ const prepare: Command<Context> = {
     ...releaseOptions,
     ...valueOptions,
     jobOption,
-    { ...string("domain", "The DNS name of the headless Service"), required: true },
-    { name: "replicas", kind: "int", fallback: "0", help: "The number of pods that stay", required: true },
-    bool("insecure", "false", "The members use no TLS"),
-    string("chart", "The name of the chart, or its alias in a parent chart"),
-    string("template", "The checksum of the new template of the pods"),
-    string("force-restart", "The code from a refusal to restart the pods"),
+    ["domain", "string", "", "The DNS name of the headless Service", { required: true }],
+    ["replicas", "int", "0", "The number of pods that stay", { required: true }],
+    ["insecure", "bool", "false", "The members use no TLS"],
+    ["chart", "string", "", "The name of the chart, or its alias in a parent chart"],
+    ["template", "string", "", "The checksum of the new template of the pods"],
+    ["force-restart", "string", "", "The code from a refusal to restart the pods"],
   ],
   run: ({ options, ...release }) =>
     prepareChange(release, {
-      domain: options.string("domain"),
-      replicas: options.number("replicas"),
-      isInsecure: options.bool("insecure"),
-      chart: options.string("chart"),
-      template: options.string("template"),
-      forceRestart: options.string("force-restart"),
-      job: options.string("job"),
+      domain: options.domain,
+      replicas: options.replicas,
+      isInsecure: options.insecure,
+      chart: options.chart,
+      template: options.template,
+      forceRestart: options.forceRestart,
+      job: options.job,
       secrets: secretsIn(options),
       request: initRequestIn(options),
     }),
-};
+});
 
-const initOnce: Command<Context> = {
+const initOnce: Command<Context> = defineCommand({
   path: ["init"],
   usage: "",
   help: "Runs quorate init, unless this release has had a cluster",
   options: [
     ...releaseOptions,
     ...valueOptions,
-    bool("only-secrets", "false", "Only issue the credentials from --key-secret"),
+    ["only-secrets", "bool", "false", "Only issue the credentials from --key-secret"],
     ...accessOptions,
-    ...initSubcommand.options,
+    ...initOptions,
   ],
   async run(c) {
     const { io, options } = c;
     // A parent chart creates this Secret only after the hook.
-    if (options.string("key-secret") !== "") await ensureSecrets(c, secretsIn(options));
+    if (options.keySecret !== "") await ensureSecrets(c, secretsIn(options));
     const request = initRequestIn(options);
     // The first version of the chart does not pass --source.
-    const source = request.source || options.string("from");
-    if (!options.bool("only-secrets")) await bootstrapOnce(c, await contextOf(io, options), { ...request, source });
+    const source = request.source || options.from;
+    if (!options.onlySecrets)
+      await bootstrapOnce(c, { ...(await contextOf(io, options)), options }, { ...request, source });
     return Exit.success;
   },
-};
+});
 
-const confirm: Command<Context> = {
+const confirm: Command<Context> = defineCommand({
   path: ["confirm"],
   usage: "",
   help: "Waits for --job, and fails if it fails",
-  options: [...releaseOptions, { ...jobOption, required: true }],
+  options: [...releaseOptions, [...jobOption, { required: true }]],
   async run(c) {
-    await awaitJob(c, c.options.string("job"));
+    await awaitJob(c, c.options.job);
     return Exit.success;
   },
-};
+});
 
 /** @param args the arguments after `kubernetes`. Returns the exit status. */
 export function runKubernetes(args: readonly string[]): Promise<number> {
@@ -114,8 +114,9 @@ export function runKubernetes(args: readonly string[]): Promise<number> {
     prepare: (io, options, [word]) => {
       if (word !== undefined) throw new CommandError(Exit.error, `unexpected argument ${JSON.stringify(word)}`);
       const api = openKubernetes(io);
-      const name = options.string("name");
-      return { io, options, api, name, marks: JSON.parse(options.string("marks")) as LabelsAndAnnotations };
+      // Each command declares these flags.
+      const { name, marks } = options as Options<typeof releaseOptions>;
+      return { io, options, api, name, marks: JSON.parse(marks) as LabelsAndAnnotations };
     },
     release: async () => undefined,
   };

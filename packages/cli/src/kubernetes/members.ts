@@ -10,7 +10,7 @@ import { globalOptions } from "../ctl/global-options.ts";
 import { runCtl } from "../ctl/main.ts";
 import { prepareContext } from "../ctl/run-commands.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
-import { Options, parseOptions } from "../pflag.ts";
+import { defaultOptions, parseOptions } from "../pflag.ts";
 import { refused } from "./release.ts";
 import type { ReleaseMember, ShrinkDecision } from "./decisions.ts";
 
@@ -38,7 +38,7 @@ export async function readReleaseMembers(
 ): Promise<readonly ReleaseMember[] | CommandError> {
   if (io.variables["ETCDCTL_USER"] && !io.variables["ETCDCTL_PASSWORD"])
     return refused("the Secret or the entry with the password of root is missing", passwordAdvice);
-  const options = new Options(globalOptions);
+  const options = defaultOptions(globalOptions);
   const c = await prepareContext(io, options, parseOptions(flags, options));
   const failure = (why: string): CommandError =>
     new CommandError(Exit.error, why, "`quoratectl doctor` in a pod names the faults.");

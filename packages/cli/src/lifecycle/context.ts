@@ -4,35 +4,33 @@ import type { ToolPorts } from "@quorate/machine";
 import { ValueError, variableOf } from "@quorate/config";
 import { openToolPorts, settingsInFile } from "@quorate/daemon/start";
 import { CommandError, Exit, type Io } from "../io.ts";
-import type { Option, Options } from "../pflag.ts";
+import { toOptions } from "../option.ts";
+import type { Options } from "../pflag.ts";
 
-export interface LifecycleContext {
+export interface LifecycleContext<Declared = never> {
   readonly io: Io;
-  readonly options: Options;
+  readonly options: Options<typeof accessOptions | Declared>;
   readonly ports: ToolPorts;
 }
 
-export const accessOptions: readonly Option[] = [
-  { name: "peers", kind: "string", fallback: "", help: "Hosts, host:port or peer URLs of the machines" },
-  { name: "cluster-key", kind: "string", fallback: "", help: "The cluster key of the members" },
-  { name: "insecure", kind: "bool", fallback: "false", help: "The members use no TLS between them" },
-  { name: "peer-cert-file", kind: "string", fallback: "", help: "A peer certificate that is valid for this machine" },
-  { name: "peer-key-file", kind: "string", fallback: "", help: "Key of --peer-cert-file" },
-  { name: "peer-trusted-ca-file", kind: "string", fallback: "", help: "CA of the peer certificates" },
-  { name: "peer-auto-tls", kind: "bool", fallback: "false", help: "The members have --peer-auto-tls" },
-  {
-    name: "config-file",
-    kind: "string",
-    fallback: "",
-    help: "The configuration file of a member, with these settings",
-  },
-];
+export const accessOptions = [
+  ["peers", "string", "", "Hosts, host:port or peer URLs of the machines"],
+  ["cluster-key", "string", "", "The cluster key of the members"],
+  ["insecure", "bool", "false", "The members use no TLS between them"],
+  ["peer-cert-file", "string", "", "A peer certificate that is valid for this machine"],
+  ["peer-key-file", "string", "", "Key of --peer-cert-file"],
+  ["peer-trusted-ca-file", "string", "", "CA of the peer certificates"],
+  ["peer-auto-tls", "bool", "false", "The members have --peer-auto-tls"],
+  ["config-file", "string", "", "The configuration file of a member, with these settings"],
+] as const;
+
+type AccessFlag<Kind> = Extract<(typeof accessOptions)[number], { 1: Kind }>[0];
 
 /**
  * Builds the context of a command. A missing flag is read from a member's environment variable or configuration file,
  * so the settings of a member work here too.
  */
-export async function contextOf(io: Io, options: Options): Promise<LifecycleContext> {
+export async function contextOf(io: Io, options: Options<typeof accessOptions>): Promise<LifecycleContext> {
   let inFile: ReadonlyMap<string, string> = new Map();
   const inVariable = (name: string): string => cleanSetting(io.variables[variableOf(name)] ?? "");
   // An explicit --config-file takes precedence, because the shell's variables may be for another cluster.
@@ -40,13 +38,13 @@ export async function contextOf(io: Io, options: Options): Promise<LifecycleCont
     options.given("config-file")
       ? (inFile.get(name) ?? inVariable(name))
       : inVariable(name) || (inFile.get(name) ?? "");
-  const text = (name: string): string => (options.given(name) ? options.string(name) : variable(name));
-  const flag = (name: string): boolean =>
-    options.given(name) ? options.bool(name) : /^(1|t|true)$/i.test(variable(name));
+  const text = (name: AccessFlag<"string">): string => (options.given(name) ? options.get(name) : variable(name));
+  const flag = (name: AccessFlag<"bool">): boolean =>
+    options.given(name) ? options.get(name) : /^(1|t|true)$/i.test(variable(name));
   try {
     // If the peers are set, ignore a file that only a variable names. It may belong to another cluster.
     if (options.given("config-file") || (text("config-file") !== "" && text("peers") === ""))
-      inFile = await settingsInFile(text("config-file"), accessOptions);
+      inFile = await settingsInFile(text("config-file"), toOptions(accessOptions));
     const ports = await openToolPorts({
       peers: text("peers"),
       clusterKey: text("cluster-key"),
@@ -61,3 +59,9 @@ export async function contextOf(io: Io, options: Options): Promise<LifecycleCont
     throw error instanceof ValueError ? new CommandError(Exit.error, error.message) : error;
   }
 }
+
+export const recoverOptions = [
+  ["keep", "string", "", "After a split brain, keep the branch of this member: a name, an ID or a peer URL"],
+  ["yes", "bool", "false", "Do not ask before the recovery", { letter: "y" }],
+  ["timeout", "duration", "10s", "How long to wait for answers, an election or a restart"],
+] as const;

@@ -5,17 +5,35 @@ import { escapeControls, silentLogger } from "@quorate/base";
 import { bootstrapRow, changedSettings } from "@quorate/datadir";
 import { initCluster, type InitResult } from "@quorate/machine";
 import { evictedHosts, type OpenedBackup, openInitBackup } from "@quorate/daemon/start";
-import { pointOptions } from "../backup/flags.ts";
+import { pointOptions, type PointOptions } from "../backup/flags.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
 import { ProgressBar } from "../progress.ts";
-import type { Command } from "../tool.ts";
+import { type Command, defineCommand } from "../tool.ts";
 import { requireFile } from "../utl/context.ts";
 import { withLaterWrites } from "../utl/member-database.ts";
 import { contentLines, toRestoreError } from "../utl/restore-text.ts";
 import type { LifecycleContext } from "./context.ts";
 
-interface InitContext extends LifecycleContext {
+const fromOption = [
+  "from",
+  "string",
+  "",
+  "A snapshot of Quorate or etcd, or a target of quoratectl backup run, from which the cluster continues",
+] as const;
+const ownOptions = [
+  ["without", "list", "", "A seed peer that is gone for good, and need not answer"],
+  ["skip-hash-check", "bool", "false", "--from is a copy of a member's database file"],
+  ["timeout", "duration", "10s", "How long to wait for machines that are still starting"],
+] as const;
+
+export const initOptions: readonly [typeof fromOption, ...PointOptions, ...typeof ownOptions] = [
+  fromOption,
+  ...pointOptions,
+  ...ownOptions,
+];
+
+interface InitContext extends LifecycleContext<typeof initOptions> {
   /** See `initCluster`. */
   readonly beforeBootstrap?: () => Promise<void>;
 }
@@ -27,7 +45,7 @@ const wrongClock =
 const compactionNote =
   "Near its quota or its memory limit, the cluster compacts its oldest revisions. `quoratectl cluster set compact-near-quota=off` keeps all.";
 
-async function openBackup({ io, options, ports }: LifecycleContext, path: string): Promise<OpenedBackup | undefined> {
+async function openBackup({ io, options, ports }: InitContext, path: string): Promise<OpenedBackup | undefined> {
   if (path === "") {
     // An unset variable in a script must not bootstrap an empty cluster.
     if (options.given("from")) throw new CommandError(Exit.error, "--from is empty; name the backup");
@@ -38,7 +56,7 @@ async function openBackup({ io, options, ports }: LifecycleContext, path: string
   requireFile({ disk }, path, "open");
   const progress = new ProgressBar(io, "Checking the backup:");
   try {
-    return await openInitBackup(path, options.bool("skip-hash-check"), {
+    return await openInitBackup(path, options.skipHashCheck, {
       disk,
       clock: ports.clock,
       logger: silentLogger,
@@ -87,7 +105,7 @@ async function bootstrap(c: InitContext, path: string): Promise<InitResult> {
   const opened = await openBackup(c, path);
   const progress = new ProgressBar(c.io, "Sending the backup:");
   const backup = opened && { ...opened, onSent: (done: number, all: number) => progress.show(done, all) };
-  const options = { timeoutMs: c.options.number("timeout"), backup, beforeBootstrap: c.beforeBootstrap };
+  const options = { timeoutMs: c.options.timeout, backup, beforeBootstrap: c.beforeBootstrap };
   const result = await initCluster(c.ports, options).finally(() => {
     progress.end();
     opened?.close();
@@ -116,41 +134,25 @@ async function bootstrapFromTarget(c: InitContext): Promise<InitResult> {
 }
 
 export async function runInit(given: InitContext): Promise<InitResult> {
-  const c = { ...given, ports: { ...given.ports, without: await evictedHosts(given.options.strings("without")) } };
-  const from = c.options.string("from");
+  const c = { ...given, ports: { ...given.ports, without: await evictedHosts(given.options.without) } };
+  const from = c.options.from;
   const disk = await c.io.openDisk();
   const kind = from === "" ? undefined : disk.info(from)?.kind;
   if (kind === "directory" || (kind === undefined && /^\w{2,}:/.test(from))) return await bootstrapFromTarget(c);
-  const pointFlag = pointOptions.find(({ name }) => c.options.given(name))?.name;
+  const pointFlag = c.options.firstGiven(...pointOptions.map(([name]) => name));
   if (pointFlag !== undefined)
     throw new CommandError(Exit.error, `--${pointFlag} needs --from with an existing folder or bucket of backup run`);
-  if (!c.options.bool("skip-hash-check")) return await bootstrap(c, from);
+  if (!c.options.skipHashCheck) return await bootstrap(c, from);
   return await withLaterWrites({ io: c.io, disk }, from, (path) => bootstrap(c, path));
 }
 
-export const initSubcommand: Command<LifecycleContext> = {
+export const initSubcommand: Command<LifecycleContext> = defineCommand({
   path: ["init"],
   usage: "",
   help: "Bootstraps one cluster of the machines that wait in quorate start. If they have one, it changes nothing",
-  options: [
-    {
-      name: "from",
-      kind: "string",
-      fallback: "",
-      help: "A snapshot of Quorate or etcd, or a target of quoratectl backup run, from which the cluster continues",
-    },
-    ...pointOptions,
-    { name: "without", kind: "list", fallback: "", help: "A seed peer that is gone for good, and need not answer" },
-    { name: "skip-hash-check", kind: "bool", fallback: "false", help: "--from is a copy of a member's database file" },
-    {
-      name: "timeout",
-      kind: "duration",
-      fallback: "10s",
-      help: "How long to wait for machines that are still starting",
-    },
-  ],
+  options: initOptions,
   async run(c) {
     await runInit(c);
     return Exit.success;
   },
-};
+});

@@ -5,7 +5,7 @@ import { keysText, writesText } from "@quorate/member";
 import { confirm } from "../confirm.ts";
 import { CommandError, Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
-import type { LifecycleContext } from "./context.ts";
+import type { LifecycleContext, recoverOptions } from "./context.ts";
 import { damageWarning } from "./damage-warning.ts";
 
 function outcomeOf(member: LeavingMember, choice: Choice): string {
@@ -73,13 +73,13 @@ export function keepPlanText(choice: Choice, member: string): string {
   return `This plan keeps the branch of ${escapeControls(member)}.\n\n${table}\n${notes}`;
 }
 
-export async function runKeep(c: LifecycleContext): Promise<void> {
-  const member = cleanSetting(c.options.string("keep"));
+export async function runKeep(c: LifecycleContext<typeof recoverOptions>): Promise<void> {
+  const member = cleanSetting(c.options.keep);
   // An unset variable in a script must not start an ordinary recovery.
   if (member === "") throw new CommandError(Exit.error, "--keep is empty; name a member of the branch that goes on");
   const { revision, leaving } = await keepBranch(c.ports, {
     member,
-    timeoutMs: c.options.number("timeout"),
+    timeoutMs: c.options.timeout,
     agree: async (choice, isRepeated) => {
       c.io.out(`${isRepeated ? "\nThe branches have changed meanwhile. " : ""}${keepPlanText(choice, member)}`);
       await confirm(c);

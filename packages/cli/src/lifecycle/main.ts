@@ -25,7 +25,7 @@ const connectNowhere: Io["connect"] = () => {
 
 /** @param args begin with the name of the command. Returns the exit status. */
 export function runLifecycle(args: readonly string[]): Promise<number> {
-  const tool: Tool<LifecycleContext> = {
+  const tool: Tool<LifecycleContext, typeof accessOptions> = {
     name: "quorate",
     summary: "Bootstraps or recovers a cluster.",
     note: "",

@@ -4,10 +4,10 @@ import { planRecovery, recoverCluster, type RecoveryPlan } from "@quorate/machin
 import { confirm } from "../confirm.ts";
 import { Exit } from "../io.ts";
 import { columns } from "../print/table.ts";
-import type { Command } from "../tool.ts";
+import { type Command, defineCommand } from "../tool.ts";
 import { damageWarning } from "./damage-warning.ts";
 import { runKeep } from "./keep.ts";
-import type { LifecycleContext } from "./context.ts";
+import { type LifecycleContext, recoverOptions } from "./context.ts";
 
 function rowsOf({ kind, from, survivors, trusted, missing, waiting }: RecoveryPlan): string[][] {
   const outcome = kind === "force" ? "is EVICTED" : "stays a member, but is NOT WAITED FOR";
@@ -44,31 +44,17 @@ function planText(plan: RecoveryPlan): string {
   return `Cluster ${hexId(from.handshake.clusterId)} has no quorum. This plan ${way}.\n\n${table}\n${notes.join("")}`;
 }
 
-export const recoverSubcommand: Command<LifecycleContext> = {
+export const recoverSubcommand: Command<LifecycleContext> = defineCommand({
   path: ["recover"],
   usage: "",
   help: "Continues a cluster that has lost its quorum for good, from the running member with the newest log",
-  options: [
-    {
-      name: "keep",
-      kind: "string",
-      fallback: "",
-      help: "After a split brain, keep the branch of this member: a name, an ID or a peer URL",
-    },
-    { name: "yes", letter: "y", kind: "bool", fallback: "false", help: "Do not ask before the recovery" },
-    {
-      name: "timeout",
-      kind: "duration",
-      fallback: "10s",
-      help: "How long to wait for answers, an election or a restart",
-    },
-  ],
+  options: recoverOptions,
   async run(c) {
     if (c.options.given("keep")) {
       await runKeep(c);
       return Exit.success;
     }
-    const timeoutMs = c.options.number("timeout");
+    const timeoutMs = c.options.timeout;
     const plan = await planRecovery(c.ports, timeoutMs, (silent) =>
       c.io.err(`Asking again for up to ${timeoutMs / 1000} s (--timeout): ${escapeControls(silent)}\n`),
     );
@@ -77,4 +63,4 @@ export const recoverSubcommand: Command<LifecycleContext> = {
     c.io.out(`\nThe cluster serves again, at revision ${await recoverCluster(c.ports, plan, timeoutMs)}.\n`);
     return Exit.success;
   },
-};
+});

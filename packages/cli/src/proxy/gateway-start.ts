@@ -14,21 +14,21 @@ import {
 import { AddressError, GatewayError, type GatewaySettings, startGateway } from "@quorate/proxy";
 import { systemConnect } from "../connect.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
-import type { Options } from "../pflag.ts";
+import type { GatewayFlags } from "./gateway-options.ts";
 import { ownUser } from "./own-user.ts";
 import { hasOnlyPlainEndpoints, unusedGatewayFlags } from "./unused-flags.ts";
 
 /** One invocation of `quorate gateway start`. */
 export interface GatewayContext {
   readonly io: Io;
-  readonly options: Options;
+  readonly options: GatewayFlags;
   /** The arguments after `quorate`, for the log. */
   readonly args: readonly string[];
 }
 
 /** Returns the text of `--trusted-ca-file`. Undefined without this option. */
 function readCa({ io, options }: GatewayContext): string | undefined {
-  const path = options.string("trusted-ca-file");
+  const path = options.trustedCaFile;
   if (path === "") return undefined;
   try {
     const text = pemText(io.readFile(path));
@@ -39,9 +39,9 @@ function readCa({ io, options }: GatewayContext): string | undefined {
   }
 }
 
-function readCredentials(options: Options): TlsOptions | undefined {
+function readCredentials(options: GatewayFlags): TlsOptions | undefined {
   try {
-    return options.given("credentials") ? credentialsIn(options.string("credentials")) : undefined;
+    return options.given("credentials") ? credentialsIn(options.credentials) : undefined;
   } catch (error) {
     throw new CommandError(Exit.error, `--${errorText(error)}`);
   }
@@ -50,19 +50,19 @@ function readCredentials(options: Options): TlsOptions | undefined {
 function toSettings(c: GatewayContext): GatewaySettings {
   const { options } = c;
   const isPlain = hasOnlyPlainEndpoints(options);
-  if (isPlain && options.string("credentials") !== "")
+  if (isPlain && options.credentials !== "")
     throw new CommandError(Exit.error, "--credentials has no effect if all endpoints use http://");
-  const retryDelayMs = options.number("retry-delay");
+  const retryDelayMs = options.retryDelay;
   if (retryDelayMs <= 0) throw new CommandError(Exit.error, "--retry-delay must be longer than 0s");
   const credentials = readCredentials(options);
   const ca = isPlain ? undefined : (credentials?.ca ?? readCa(c));
-  const domain = options.string("discovery-srv");
-  const isInsecure = options.bool("insecure-discovery");
-  const serviceName = options.string("discovery-srv-name");
+  const domain = options.discoverySrv;
+  const isInsecure = options.insecureDiscovery;
+  const serviceName = options.discoverySrvName;
   return {
-    listenAddress: options.string("listen-addr"),
+    listenAddress: options.listenAddr,
     // If discovery finds nothing, the default would send the clients to another cluster.
-    endpoints: domain === "" || options.given("endpoints") ? options.strings("endpoints") : [],
+    endpoints: domain === "" || options.given("endpoints") ? options.endpoints : [],
     discovery: domain === "" ? undefined : { domain, serviceName, isInsecure },
     ca,
     credentials,

@@ -17,25 +17,25 @@ import { GatewayError, type GrpcProxySettings, findEndpoints, openClientTls, sta
 import { opensslCipher } from "@quorate/config";
 import { X509Certificate } from "node:crypto";
 import { systemConnect } from "../connect.ts";
-import { pemPath } from "../credentials-folder.ts";
+import { type PemFlag, pemPath } from "../credentials-folder.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
-import type { Options } from "../pflag.ts";
 import { renewedTls } from "../renewed-tls.ts";
+import type { ProxyFlags } from "./grpc-proxy-options.ts";
 import { ownUser } from "./own-user.ts";
 import { unusedProxyFlags } from "./unused-flags.ts";
 
 /** One invocation of `quorate grpc-proxy start`. */
 export interface ProxyCommandContext {
   readonly io: Io;
-  readonly options: Options;
+  readonly options: ProxyFlags;
 }
 
 const fail = (message: string): never => {
   throw new CommandError(Exit.error, message);
 };
 
-function readPem({ io, options }: ProxyCommandContext, name: string): string | undefined {
-  const path = pemPath(options, name);
+function readPem({ io, options }: ProxyCommandContext, name: PemFlag): string | undefined {
+  const path = pemPath(options, name, "");
   if (path === "") return undefined;
   try {
     return pemText(io.readFile(path));
@@ -45,12 +45,12 @@ function readPem({ io, options }: ProxyCommandContext, name: string): string | u
 }
 
 /** Reads CAs. Node would ignore a file without any, and trust nobody. */
-function readCas(c: ProxyCommandContext, name: string): string | undefined {
+function readCas(c: ProxyCommandContext, name: PemFlag): string | undefined {
   const text = readPem(c, name);
   try {
     if (text !== undefined) parseCertificates(text);
   } catch (error) {
-    fail(`--${name} ${pemPath(c.options, name)}: ${errorText(error)}`);
+    fail(`--${name} ${pemPath(c.options, name, "")}: ${errorText(error)}`);
   }
   return text;
 }
@@ -60,7 +60,7 @@ function clusterTls(c: ProxyCommandContext): TlsOptions | undefined {
   const ca = readCas(c, "cacert");
   const cert = readPem(c, "cert");
   const key = readPem(c, "key");
-  const insecureSkipVerify = c.options.bool("insecure-skip-tls-verify");
+  const insecureSkipVerify = c.options.insecureSkipTlsVerify;
   if ((cert === undefined) !== (key === undefined)) fail("--cert and --key must be given together");
   if (ca === undefined && cert === undefined && !insecureSkipVerify) return undefined;
   if (cert !== undefined && key !== undefined) {
@@ -72,15 +72,18 @@ function clusterTls(c: ProxyCommandContext): TlsOptions | undefined {
   return { ca, cert, key, insecureSkipVerify };
 }
 
-function tlsVersion(options: Options, name: string): "TLSv1.2" | "TLSv1.3" | undefined {
-  const text = options.string(name);
+function tlsVersion(
+  options: ProxyFlags,
+  name: "tls-min-version" | "tls-max-version",
+): "TLSv1.2" | "TLSv1.3" | undefined {
+  const text = options.get(name);
   if (text === "") return undefined;
   if (text !== "TLS1.2" && text !== "TLS1.3")
     return fail(`unexpected TLS version ${JSON.stringify(text)}; use TLS1.2 or TLS1.3`);
   return text === "TLS1.2" ? "TLSv1.2" : "TLSv1.3";
 }
 
-function tlsVersions(options: Options): Pick<TlsVersions, "minVersion" | "maxVersion"> {
+function tlsVersions(options: ProxyFlags): Pick<TlsVersions, "minVersion" | "maxVersion"> {
   const minVersion = tlsVersion(options, "tls-min-version") ?? "TLSv1.2";
   const maxVersion = tlsVersion(options, "tls-max-version");
   if (minVersion === "TLSv1.3" && maxVersion === "TLSv1.2") {
@@ -89,45 +92,45 @@ function tlsVersions(options: Options): Pick<TlsVersions, "minVersion" | "maxVer
   return { minVersion, maxVersion };
 }
 
-function memoryLimitOf(options: Options): number {
-  const total = parseMemoryLimit(options.string("memory-limit"));
+function memoryLimitOf(options: ProxyFlags): number {
+  const total = parseMemoryLimit(options.memoryLimit);
   return typeof total === "string" ? fail(total) : total;
 }
 
 /** @throws CommandError for a number that would stop all calls or all connections. */
-function checkNumbers(options: Options): void {
-  for (const name of ["max-send-bytes", "max-recv-bytes", "max-concurrent-streams"]) {
-    if (options.number(name) < 1) fail(`--${name} must be at least 1`);
+function checkNumbers(options: ProxyFlags): void {
+  for (const name of ["max-send-bytes", "max-recv-bytes", "max-concurrent-streams"] as const) {
+    if (options.get(name) < 1) fail(`--${name} must be at least 1`);
   }
   const interval = "endpoints-auto-sync-interval";
-  if (options.number(interval) < 0) fail(`--${interval} must not be negative`);
+  if (options.get(interval) < 0) fail(`--${interval} must not be negative`);
 }
 
 /** Refuses an option that lacks its counterpart, as etcd does. */
-function checkCombinations(options: Options): void {
-  const prefix = options.string("resolver-prefix");
-  const ttl = options.number("resolver-ttl");
+function checkCombinations(options: ProxyFlags): void {
+  const prefix = options.resolverPrefix;
+  const ttl = options.resolverTtl;
   if (prefix !== "" && ttl < 1) fail(`invalid resolver-ttl ${ttl}`);
   if (prefix === "" && ttl > 0) fail(`invalid resolver-prefix ${JSON.stringify(prefix)}`);
-  if (prefix !== "" && options.string("advertise-client-url") === "") fail('invalid advertise-client-url ""');
-  const hasCertificate = options.string("cert-file") !== "" || options.bool("auto-tls");
-  if ((options.string("cert-file") === "") !== (options.string("key-file") === "")) {
+  if (prefix !== "" && options.advertiseClientUrl === "") fail('invalid advertise-client-url ""');
+  const hasCertificate = options.certFile !== "" || options.autoTls;
+  if ((options.certFile === "") !== (options.keyFile === "")) {
     fail("--cert-file and --key-file must be given together");
   }
-  if (options.string("metrics-addr").startsWith("https:") && !hasCertificate) {
+  if (options.metricsAddr.startsWith("https:") && !hasCertificate) {
     fail("--metrics-addr with https needs --cert-file or --auto-tls");
   }
-  if (options.string("trusted-ca-file") !== "" && !hasCertificate) {
+  if (options.trustedCaFile !== "" && !hasCertificate) {
     fail("--trusted-ca-file needs --cert-file or --auto-tls");
   }
 }
 
 /** Refuses a proxy that would look protected, but accept everyone. */
-function checkProtection(options: Options): void {
-  const isInsecure = options.bool("insecure");
-  if (options.string("trusted-ca-file") !== "") {
+function checkProtection(options: ProxyFlags): void {
+  const isInsecure = options.insecure;
+  if (options.trustedCaFile !== "") {
     if (isInsecure) fail("--insecure contradicts --trusted-ca-file; leave one out");
-  } else if (options.string("client-crl-file") !== "") {
+  } else if (options.clientCrlFile !== "") {
     fail("--client-crl-file cannot be enforced: the proxy requests no certificates; set --trusted-ca-file");
   } else if (options.given("credentials") && !isInsecure) {
     fail(
@@ -143,48 +146,44 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
   checkCombinations(options);
   checkProtection(options);
   for (const warning of unusedProxyFlags(options)) logger.log("warn", warning);
-  const isSelfSigned = options.bool("auto-tls") && options.string("cert-file") === "";
+  const isSelfSigned = options.autoTls && options.certFile === "";
   const tls = renewedTls(
     () => clusterTls(c),
     (error) =>
       logger.log("error", "cannot use the renewed TLS files; the proxy still uses the previous ones", { error }),
   );
-  const listenAddress = options.string("listen-addr");
-  const domain = options.string("discovery-srv");
-  const isInsecure = options.bool("insecure-discovery");
-  const discovery =
-    domain === "" ? undefined : { domain, serviceName: options.string("discovery-srv-name"), isInsecure };
-  const ciphers = options.strings("listen-cipher-suites").map((name) => {
+  const listenAddress = options.listenAddr;
+  const domain = options.discoverySrv;
+  const isInsecure = options.insecureDiscovery;
+  const discovery = domain === "" ? undefined : { domain, serviceName: options.discoverySrvName, isInsecure };
+  const ciphers = options.listenCipherSuites.map((name) => {
     return opensslCipher(name) ?? fail(`unexpected TLS cipher suite ${JSON.stringify(name)}`);
   });
-  const metrics = options.string("metrics-addr");
+  const metrics = options.metricsAddr;
   const url = metrics === "" ? undefined : /^(https?):\/\/([^/]+)\/?$/.exec(metrics);
   if (url === null) fail(`--metrics-addr ${metrics}: use a URL such as http://127.0.0.1:2381`);
   return {
     listenAddress,
     metrics: url ? { address: url[2] as string, isTls: url[1] === "https" } : undefined,
-    advertiseAddress: options.string("advertise-client-url"),
+    advertiseAddress: options.advertiseClientUrl,
     registration:
-      options.string("resolver-prefix") === ""
+      options.resolverPrefix === ""
         ? undefined
-        : { prefix: options.string("resolver-prefix").replace(/\/$/, ""), ttlSeconds: options.number("resolver-ttl") },
-    namespace: options.string("namespace"),
-    endpoints: await findEndpoints(
-      { endpoints: options.strings("endpoints"), discovery, listenAddress, ca: tls?.ca },
-      logger,
-    ),
+        : { prefix: options.resolverPrefix.replace(/\/$/, ""), ttlSeconds: options.resolverTtl },
+    namespace: options.namespace,
+    endpoints: await findEndpoints({ endpoints: options.endpoints, discovery, listenAddress, ca: tls?.ca }, logger),
     tls,
     user: ownUser(c.io, options),
     hasUserCertificate: options.given("credentials"),
     connect: systemConnect,
     clientTls: await openClientTls(
       {
-        certFile: options.string("cert-file"),
-        keyFile: options.string("key-file"),
-        trustedCaFile: options.string("trusted-ca-file"),
-        crlFile: options.string("client-crl-file"),
-        ownCertificateIn: isSelfSigned ? options.string("data-dir") : undefined,
-        validityYears: options.number("self-signed-cert-validity"),
+        certFile: options.certFile,
+        keyFile: options.keyFile,
+        trustedCaFile: options.trustedCaFile,
+        crlFile: options.clientCrlFile,
+        ownCertificateIn: isSelfSigned ? options.dataDir : undefined,
+        validityYears: options.selfSignedCertValidity,
         host: listenAddress.replace(/:\d+$/, ""),
         versions: {
           ...tlsVersions(options),
@@ -193,24 +192,24 @@ async function toSettings(c: ProxyCommandContext, logger: ZapLogger): Promise<Gr
       },
       logger,
     ),
-    syncIntervalMs: options.number("endpoints-auto-sync-interval"),
-    requestBytesMax: options.number("max-send-bytes"),
+    syncIntervalMs: options.endpointsAutoSyncInterval,
+    requestBytesMax: options.maxSendBytes,
     memory: proxyMemoryLimits(memoryLimitOf(options)),
     memoryLimitBytes: memoryLimitOf(options),
-    responseBytesMax: options.number("max-recv-bytes"),
-    concurrentStreamsMax: options.number("max-concurrent-streams"),
+    responseBytesMax: options.maxRecvBytes,
+    concurrentStreamsMax: options.maxConcurrentStreams,
     keepalive: {
-      minPingIntervalMs: options.number("grpc-keepalive-min-time"),
-      timeMs: options.number("grpc-keepalive-interval"),
-      timeoutMs: options.number("grpc-keepalive-timeout"),
+      minPingIntervalMs: options.grpcKeepaliveMinTime,
+      timeMs: options.grpcKeepaliveInterval,
+      timeoutMs: options.grpcKeepaliveTimeout,
     },
     clusterKeepalive: {
-      timeMs: options.number("dial-keepalive-time"),
-      timeoutMs: options.number("dial-keepalive-timeout"),
+      timeMs: options.dialKeepaliveTime,
+      timeoutMs: options.dialKeepaliveTimeout,
     },
-    ordersSerializable: options.bool("experimental-serializable-ordering"),
-    leasingPrefix: options.string("experimental-leasing-prefix"),
-    logsCalls: options.bool("debug") || options.bool("experimental-enable-grpc-logging"),
+    ordersSerializable: options.experimentalSerializableOrdering,
+    leasingPrefix: options.experimentalLeasingPrefix,
+    logsCalls: options.debug || options.experimentalEnableGrpcLogging,
   };
 }
 

@@ -13,6 +13,7 @@ import {
 } from "@quorate/platform/cluster-key";
 import { CommandError, Exit } from "../io.ts";
 import type { UtlContext } from "./context.ts";
+import type { issueOptions } from "./flags.ts";
 
 /** Returns a `quoratectl` command that clears the variables for credentials, which would conflict with its flags. */
 function ctlCommand({ io }: UtlContext, ...words: readonly string[]): string {
@@ -30,12 +31,12 @@ export const colonWarning =
 
 /** @param holders the common names of the new certificates, by the prefix of their files. */
 function checkOutputFolder(
-  c: UtlContext,
+  c: UtlContext<typeof issueOptions>,
   path: string,
   key: ClusterKey,
   holders: Readonly<Record<string, string>>,
 ): void {
-  const out = c.options.string("out");
+  const out = c.options.out;
   for (const [prefix, holder] of Object.entries(holders)) {
     const paths = credentialPaths(out, prefix);
     if (Object.values(paths).some((file) => c.disk.info(file) !== undefined && realPath(file) === realPath(path)))
@@ -75,10 +76,10 @@ function rightsLines(c: UtlContext, path: string, user: string): string[] {
   ];
 }
 
-export async function issueClient(c: UtlContext, path: string, key: ClusterKey): Promise<string> {
-  const user = c.options.string("user");
-  const out = c.options.string("out");
-  const validDays = c.options.number("days");
+export async function issueClient(c: UtlContext<typeof issueOptions>, path: string, key: ClusterKey): Promise<string> {
+  const user = c.options.user;
+  const out = c.options.out;
+  const validDays = c.options.days;
   if (user === "" && c.options.given("user")) throw new CommandError(Exit.badArgs, "--user is empty");
   if (user.includes(":")) c.io.err(colonWarning);
   if (c.disk.info(credentialPaths(out, "peer-").cert) !== undefined)
@@ -95,11 +96,11 @@ export async function issueClient(c: UtlContext, path: string, key: ClusterKey):
   ].join("\n");
 }
 
-export async function issueMember(c: UtlContext, path: string, key: ClusterKey): Promise<string> {
-  const name = c.options.string("member");
-  const out = c.options.string("out");
-  const validDays = c.options.number("days");
-  const given = c.options.strings("hosts").map((host) => host.replace(/^\[|[\].]$/g, "").toLowerCase());
+export async function issueMember(c: UtlContext<typeof issueOptions>, path: string, key: ClusterKey): Promise<string> {
+  const name = c.options.member;
+  const out = c.options.out;
+  const validDays = c.options.days;
+  const given = c.options.hosts.map((host) => host.replace(/^\[|[\].]$/g, "").toLowerCase());
   if (name === "" || given.length === 0 || c.options.given("user"))
     throw new CommandError(Exit.badArgs, "a member needs --member NAME and --hosts, and has no --user");
   const wrong = given.find((host) => !isHost(host));

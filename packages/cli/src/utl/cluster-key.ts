@@ -25,6 +25,7 @@ import {
 import { CommandError, Exit } from "../io.ts";
 import { colonWarning, issueClient, issueMember, rootCommand } from "./cluster-key-issue.ts";
 import type { UtlContext } from "./context.ts";
+import type { issueOptions, revokeOptions, rotateOptions } from "./flags.ts";
 
 const rotateCommand = (path: string, step: RotationStep): string =>
   `\`${shellCommand("quorateutl", "cluster-key", "rotate", path, "--step", step)}\``;
@@ -60,10 +61,11 @@ async function whileLocked(
   throw new CommandError(Exit.error, `another process has locked ${folder}`, "Nothing was changed. Try again.");
 }
 
-export const revoke = (c: UtlContext, path: string): Promise<string> =>
+export const revoke = (c: UtlContext<typeof revokeOptions>, path: string): Promise<string> =>
   whileLocked(c, path, () => addRevocations(c, path));
 
-export const rotate = (c: UtlContext, path: string): Promise<string> => whileLocked(c, path, () => takeStep(c, path));
+export const rotate = (c: UtlContext<typeof rotateOptions>, path: string): Promise<string> =>
+  whileLocked(c, path, () => takeStep(c, path));
 
 export async function create({ disk }: UtlContext, path: string): Promise<string> {
   if (disk.info(path) !== undefined) {
@@ -74,17 +76,16 @@ export async function create({ disk }: UtlContext, path: string): Promise<string
   return `Wrote ${path}. Copy it to each member, and keep it secret: it is root access to the cluster.\n`;
 }
 
-export async function issueCredentials(c: UtlContext, path: string): Promise<string> {
+export async function issueCredentials(c: UtlContext<typeof issueOptions>, path: string): Promise<string> {
   const { options } = c;
-  if (options.string("out") === "")
-    throw new CommandError(Exit.badArgs, "--out is missing; name a folder for the files");
-  if (options.number("days") === 0) throw new CommandError(Exit.badArgs, "--days must be at least 1");
+  if (options.out === "") throw new CommandError(Exit.badArgs, "--out is missing; name a folder for the files");
+  if (options.days === 0) throw new CommandError(Exit.badArgs, "--days must be at least 1");
   return await (options.given("member") || options.given("hosts") ? issueMember : issueClient)(c, path, read(c, path));
 }
 
-async function addRevocations(c: UtlContext, path: string): Promise<string> {
+async function addRevocations(c: UtlContext<typeof revokeOptions>, path: string): Promise<string> {
   const isByUser = c.options.given("user");
-  const texts = c.options.strings(isByUser ? "user" : "cert").map((text) => cleanSetting(text));
+  const texts = c.options.get(isByUser ? "user" : "cert").map((text) => cleanSetting(text));
   if (isByUser === c.options.given("cert") || texts.includes(""))
     throw new CommandError(
       Exit.badArgs,
@@ -124,9 +125,9 @@ const afterwards: Readonly<Record<RotationStep, string>> = {
 };
 
 /** Takes one step of a key rotation. The user must name the step, so that a retried command does not take two. */
-async function takeStep(c: UtlContext, path: string): Promise<string> {
+async function takeStep(c: UtlContext<typeof rotateOptions>, path: string): Promise<string> {
   const key = read(c, path);
-  const step = c.options.string("step").toLowerCase();
+  const step = c.options.step.toLowerCase();
   const next = nextStep(key);
   if (step !== next) {
     const isKnown = rotationSteps.some((one) => one === step);

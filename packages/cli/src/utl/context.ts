@@ -2,6 +2,7 @@ import { type Disk, strayCharacters } from "@quorate/base";
 import { CommandError, Exit, type Io } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import type { Command } from "../tool.ts";
+import type { utlOptions } from "./flags.ts";
 import { packedForm } from "./packed-file.ts";
 
 /** The values of `--write-out`. */
@@ -10,9 +11,9 @@ export type Form = "simple" | "json" | "fields" | "table" | "protobuf";
 const forms: readonly string[] = ["simple", "json", "fields", "table", "protobuf"];
 
 /** One invocation of quorateutl. */
-export interface UtlContext {
+export interface UtlContext<Declared = never> {
   readonly io: Io;
-  readonly options: Options;
+  readonly options: Options<typeof utlOptions | Declared>;
   readonly args: readonly string[];
   readonly disk: Disk;
 }
@@ -21,7 +22,7 @@ export type UtlCommand = Command<UtlContext>;
 
 /** Returns the output format. @throws CommandError if it is unknown. */
 export function formOf(context: UtlContext): Form {
-  const form = context.options.string("write-out");
+  const form = context.options.writeOut;
   if (!forms.includes(form)) throw new CommandError(Exit.badFeature, "unsupported output format");
   return form as Form;
 }

@@ -8,6 +8,7 @@ import { NodeClock } from "@quorate/platform";
 import { CommandError, Exit } from "../io.ts";
 import { reportPrinter } from "../print/report.ts";
 import type { UtlContext } from "./context.ts";
+import type { doctorOptions } from "./flags.ts";
 
 /** Returns the data directory, even if the user has named its folder `member`, or a path inside that folder. */
 function dataDirOf({ disk }: UtlContext, given: string): string {
@@ -52,9 +53,9 @@ async function hashesOf(directories: readonly ExaminedDirectory[], ports: Offlin
   return hashes;
 }
 
-export async function runDoctor(c: UtlContext): Promise<number> {
-  const print = reportPrinter(c.io, c.options.string("write-out"));
-  const walDir = c.options.string("wal-dir");
+export async function runDoctor(c: UtlContext<typeof doctorOptions>): Promise<number> {
+  const print = reportPrinter(c.io, c.options.writeOut);
+  const walDir = c.options.walDir;
   if (c.args.length === 0)
     throw new CommandError(
       Exit.badArgs,

@@ -7,6 +7,7 @@ import { withPipedArgument } from "../piped-database.ts";
 import { runTool, type Tool, warnOfSplitList } from "../tool.ts";
 import { clusterKeyCommands } from "./cluster-key-commands.ts";
 import type { UtlCommand, UtlContext } from "./context.ts";
+import { utlOptions } from "./flags.ts";
 import { offlineCommands } from "./offline-commands.ts";
 import { restoreCommands } from "./restore-command.ts";
 import { snapshotFileCommands } from "./snapshot-status.ts";
@@ -25,7 +26,7 @@ const version: UtlCommand = {
 
 /** Runs one invocation of quorateutl. `args` are the arguments without the program's name. Returns the exit status. */
 export function runUtl(args: readonly string[], io: Io, disk: Disk): Promise<number> {
-  const tool: Tool<UtlContext> = {
+  const tool: Tool<UtlContext, typeof utlOptions> = {
     name: "quorateutl",
     summary: "Reads and checks the files of a stopped member.",
     note: "",
@@ -38,21 +39,7 @@ export function runUtl(args: readonly string[], io: Io, disk: Disk): Promise<num
       completionCommand("quorateutl"),
       version,
     ],
-    options: [
-      {
-        name: "write-out",
-        letter: "w",
-        kind: "string",
-        fallback: "simple",
-        help: "Output format: simple, json, fields or table",
-      },
-      {
-        name: "timeout",
-        kind: "duration",
-        fallback: "10s",
-        help: "How long to wait for another process that uses the database; 0: forever",
-      },
-    ],
+    options: utlOptions,
     prepare: (own, options, words) => ({ io: own, options, args: words, disk }),
     release: async () => undefined,
   };

@@ -19,9 +19,10 @@ import { asciiTable } from "../print/table.ts";
 import { diskText } from "../system-words.ts";
 import { consoleLogger } from "./console-logger.ts";
 import { formOf, requireFile, soleArgument, type UtlContext } from "./context.ts";
+import type { dataDirOption, hashOptions, migrateOptions, salvageOptions } from "./flags.ts";
 
 function portsOf(c: UtlContext): OfflinePorts {
-  const timeoutMs = c.options.number("timeout");
+  const timeoutMs = c.options.timeout;
   return {
     disk: c.disk,
     clock: new NodeClock(),
@@ -49,9 +50,9 @@ function toCommandError(error: unknown): unknown {
 }
 
 /** Runs `salvage`. */
-export async function runSalvage(c: UtlContext): Promise<number> {
+export async function runSalvage(c: UtlContext<typeof salvageOptions>): Promise<number> {
   const backupPath = soleArgument(c, "salvage requires exactly one argument: the name of the new backup");
-  const [databasePath, walDir] = ["database", "wal-dir"].map((name) => c.options.string(name) || undefined);
+  const [databasePath, walDir] = [c.options.database || undefined, c.options.walDir || undefined];
   if (databasePath === undefined && walDir === undefined) {
     const advice = "`quorateutl doctor DIR` prints the command for a data directory.";
     throw new CommandError(Exit.badArgs, "salvage needs --database, --wal-dir or both", advice);
@@ -78,7 +79,7 @@ export async function runSalvage(c: UtlContext): Promise<number> {
 }
 
 /** Runs `hashkv`. */
-export async function runHashKv(c: UtlContext): Promise<number> {
+export async function runHashKv(c: UtlContext<typeof hashOptions>): Promise<number> {
   const form = formOf(c);
   const [path, ...rest] = c.args;
   if (path === undefined || rest.length > 0) {
@@ -87,7 +88,7 @@ export async function runHashKv(c: UtlContext): Promise<number> {
   if (form === "protobuf") throw new CommandError(Exit.badFeature, "protobuf not supported as output format");
   requireFile(c, path);
   const ports = { ...portsOf(c), logger: c.io.isTerminal ? consoleLogger(c.io) : silentLogger };
-  const found = await hashOfFile(path, c.options.number("rev"), ports).catch((error: unknown) => {
+  const found = await hashOfFile(path, c.options.rev, ports).catch((error: unknown) => {
     throw toCommandError(error);
   });
   if (found === "compacted") throw new CommandError(Exit.error, "mvcc: required revision has been compacted");
@@ -106,8 +107,8 @@ export async function runHashKv(c: UtlContext): Promise<number> {
 }
 
 /** Runs `defrag`. */
-export async function runDefrag(c: UtlContext): Promise<number> {
-  const dataDir = c.options.string("data-dir");
+export async function runDefrag(c: UtlContext<typeof dataDirOption>): Promise<number> {
+  const dataDir = c.options.dataDir;
   const path = `${dataDir}/member/snap/db`;
   try {
     requireFile(c, path);
@@ -134,15 +135,15 @@ function targetVersion(text: string): SemanticVersion {
 }
 
 /** Runs `migrate`. */
-export async function runMigrate(c: UtlContext): Promise<number> {
+export async function runMigrate(c: UtlContext<typeof dataDirOption | typeof migrateOptions>): Promise<number> {
   const { options } = c;
-  const text = options.string("target-version");
+  const text = options.targetVersion;
   const target = targetVersion(text);
-  const dataDir = options.string("data-dir");
+  const dataDir = options.dataDir;
   requireFile(c, `${dataDir}/member/snap/db`);
   const ports = portsOf(c);
   try {
-    const isChanged = await migrateStorage(dataDir, target, options.bool("force"), ports);
+    const isChanged = await migrateStorage(dataDir, target, options.force, ports);
     if (!isChanged) ports.logger.log("info", "storage version up-to-date", { "storage-version": text });
     return Exit.success;
   } catch (error) {

@@ -23,10 +23,13 @@ import { CommandError, Exit } from "../io.ts";
 import { ProgressBar } from "../progress.ts";
 import { consoleLogger } from "./console-logger.ts";
 import { requireFile, soleArgument, type UtlContext } from "./context.ts";
+import type { restoreOptions } from "./flags.ts";
 import { findLaterWrites, withLaterWrites } from "./member-database.ts";
 import { revisionWarnings } from "./restore-revision.ts";
 import { clusterLines, contentLines, restoreCommand, type RestoreDescription, toRestoreError } from "./restore-text.ts";
 import { requireIntact } from "./snapshot-status.ts";
+
+type RestoreContext = UtlContext<typeof restoreOptions>;
 
 const defaultToken = "etcd-cluster";
 const sameToolNote =
@@ -46,7 +49,7 @@ function cleanClusterText(text: string): string {
     .join(",");
 }
 
-function parseCluster(c: UtlContext, text: string): Cluster {
+function parseCluster(c: RestoreContext, text: string): Cluster {
   const names = cleanClusterText(text)
     .split(",")
     .map((pair) => pair.slice(0, Math.max(0, pair.indexOf("="))));
@@ -60,10 +63,10 @@ function parseCluster(c: UtlContext, text: string): Cluster {
 }
 
 /** Returns `--bump-revision`, or `fallback`, which needs no `--mark-compacted`. @throws CommandError */
-function revisionBump(c: UtlContext, fallback: number): number {
+function revisionBump(c: RestoreContext, fallback: number): number {
   const { options } = c;
-  const bump = options.given("bump-revision") ? options.number("bump-revision") : fallback;
-  const marks = options.given("mark-compacted") ? options.bool("mark-compacted") : fallback > 0 && bump > 0;
+  const bump = options.given("bump-revision") ? options.bumpRevision : fallback;
+  const marks = options.given("mark-compacted") ? options.markCompacted : fallback > 0 && bump > 0;
   if (bump > 0 !== marks) throw new CommandError(Exit.badArgs, "--mark-compacted required if --revision-bump > 0");
   return bump;
 }
@@ -95,12 +98,12 @@ interface Target {
 }
 
 /** Returns `--wal-dir`, unless it is the default. */
-function ownWalDir(c: UtlContext, dataDir: string): string | undefined {
-  const walDir = withoutTrailingSeparator(normalize(c.options.string("wal-dir") || "."));
+function ownWalDir(c: RestoreContext, dataDir: string): string | undefined {
+  const walDir = withoutTrailingSeparator(normalize(c.options.walDir || "."));
   return walDir === "." || walDir === normalize(`${dataDir}/member/wal`) ? undefined : walDir;
 }
 
-async function restore(c: UtlContext, backupPath: string, target: Target, ports: RestorePorts): Promise<void> {
+async function restore(c: RestoreContext, backupPath: string, target: Target, ports: RestorePorts): Promise<void> {
   const { cluster, name, dataDir, bump, isByClock, dropsSpaceAlarms } = target;
   const member = cluster.members.find((one) => one.name === name);
   invariant(member !== undefined, "the member to restore belongs to the cluster");
@@ -111,9 +114,9 @@ async function restore(c: UtlContext, backupPath: string, target: Target, ports:
       walDir: ownWalDir(c, dataDir),
       cluster,
       memberId: member.id,
-      skipChecksum: c.options.bool("skip-hash-check"),
+      skipChecksum: c.options.skipHashCheck,
       bumpRevision: bump,
-      marksCompacted: c.options.bool("mark-compacted"),
+      marksCompacted: c.options.markCompacted,
       isByClock,
       dropsSpaceAlarms,
     },
@@ -122,15 +125,15 @@ async function restore(c: UtlContext, backupPath: string, target: Target, ports:
 }
 
 /** Restores one member with etcd's flags. */
-async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports }: Tools): Promise<void> {
+async function restoreLikeEtcd(c: RestoreContext, backupPath: string, { clock, ports }: Tools): Promise<void> {
   const { options } = c;
-  const name = options.string("name");
+  const name = options.name;
   const isChosen = !options.given("bump-revision") && !options.given("mark-compacted");
   const typedBump = isChosen ? revisionGap : revisionBump(c, 0);
   // An empty token is valid: it gives the IDs that etcd gives with it.
-  const token = options.given("initial-cluster-token") ? options.string("initial-cluster-token") : defaultToken;
-  const cluster = parseCluster(c, options.string("initial-cluster"));
-  const urls = settingItems(options.string("initial-advertise-peer-urls")).map((url) => `${name}=${url}`);
+  const token = options.given("initial-cluster-token") ? options.initialClusterToken : defaultToken;
+  const cluster = parseCluster(c, options.initialCluster);
+  const urls = settingItems(options.initialAdvertisePeerUrls).map((url) => `${name}=${url}`);
   const advertised = parseInitialCluster(urls.join(",")).get(name) ?? [];
   await checkDescription(
     { initialCluster: cluster, name, advertisePeerUrls: advertised.map((url) => url.text) },
@@ -147,10 +150,10 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
         "another cluster could join this one by mistake. Use --cluster, or set --initial-cluster-token.\n",
     );
   }
-  const dataDir = options.string("data-dir") || `${name}.etcd`;
+  const dataDir = options.dataDir || `${name}.etcd`;
   const fields = {
     path: backupPath,
-    "wal-dir": options.string("wal-dir") || `${dataDir}/member/wal`,
+    "wal-dir": options.walDir || `${dataDir}/member/wal`,
     "data-dir": dataDir,
     "snap-dir": `${dataDir}/member/snap`,
   };
@@ -187,7 +190,7 @@ async function restoreLikeEtcd(c: UtlContext, backupPath: string, { clock, ports
 }
 
 /** Returns a text that differs between two backups. Their first pages and the checksum at their end differ. */
-function fingerprint(c: UtlContext, backupPath: string): string {
+function fingerprint(c: RestoreContext, backupPath: string): string {
   const file = c.disk.open(backupPath, "read");
   try {
     const size = file.size();
@@ -207,9 +210,9 @@ function fingerprint(c: UtlContext, backupPath: string): string {
  * Returns a token that all machines derive from the same backup and description. So three operators who type the same
  * command restore one cluster, not three.
  */
-function derivedToken(c: UtlContext, backupPath: string, clusterText: string): string {
+function derivedToken(c: RestoreContext, backupPath: string, clusterText: string): string {
   const members = clusterText.split(",").sort().join(",");
-  const facts = [fingerprint(c, backupPath), members, c.options.string("bump-revision")].join(" ");
+  const facts = [fingerprint(c, backupPath), members, c.options.bumpRevision].join(" ");
   return `restore-${createHash("sha256").update(facts).digest("hex").slice(0, 16)}`;
 }
 
@@ -219,7 +222,7 @@ function derivedToken(c: UtlContext, backupPath: string, clusterText: string): s
  */
 const plannedToken = /^restore-([0-9a-f]{16})-[0-9a-f]{8}-(\d{1,16})$/;
 
-function checkSameBackup(c: UtlContext, backupPath: string, token: string): void {
+function checkSameBackup(c: RestoreContext, backupPath: string, token: string): void {
   const planned = plannedToken.exec(token)?.[1];
   if (planned === undefined || planned === fingerprint(c, backupPath)) return;
   throw new CommandError(
@@ -230,7 +233,7 @@ function checkSameBackup(c: UtlContext, backupPath: string, token: string): void
 }
 
 /** Parses `--cluster`. @throws CommandError */
-function parseDescription(c: UtlContext, text: string): Cluster {
+function parseDescription(c: RestoreContext, text: string): Cluster {
   const example = "write all members as name=http://host:2380,…";
   try {
     const cluster = parseCluster(c, text);
@@ -242,9 +245,6 @@ function parseDescription(c: UtlContext, text: string): Cluster {
   }
 }
 
-/** Options of etcd that `--cluster` replaces. */
-const replaced = ["initial-cluster", "initial-advertise-peer-urls"];
-
 /** How much the revision is raised, and why it may be too low. */
 interface RevisionBump {
   readonly bump: number;
@@ -252,7 +252,7 @@ interface RevisionBump {
 }
 
 /** Chooses the revision for all machines. */
-function planRaise(c: UtlContext, revision: number, wallMs: number): RevisionBump {
+function planRaise(c: RestoreContext, revision: number, wallMs: number): RevisionBump {
   const byClock = clockRevision(revision, wallMs);
   const bump = revisionBump(c, byClock === undefined ? revisionGap : byClock - revision);
   if (c.options.given("bump-revision")) return { bump, warning: revisionWarnings.typed };
@@ -263,8 +263,8 @@ function planRaise(c: UtlContext, revision: number, wallMs: number): RevisionBum
  * Finds the revision on one machine. It must not depend on the time, because the other machines restore earlier or
  * later.
  */
-function memberRaise(c: UtlContext, revision: number, wallMs: number): RevisionBump {
-  const planned = plannedToken.exec(c.options.string("initial-cluster-token"))?.[2];
+function memberRaise(c: RestoreContext, revision: number, wallMs: number): RevisionBump {
+  const planned = plannedToken.exec(c.options.initialClusterToken)?.[2];
   if (planned === undefined) return { bump: revisionBump(c, revisionGap), warning: revisionWarnings.typed };
   const plannedBump = Number(planned) - revision;
   const bump = revisionBump(c, Math.max(0, plannedBump));
@@ -279,30 +279,30 @@ function memberRaise(c: UtlContext, revision: number, wallMs: number): RevisionB
 }
 
 /** Returns the token of the new cluster, which continues at `revision`. */
-function tokenOf(c: UtlContext, backupPath: string, clusterText: string, revision: number): string {
-  const given = c.options.string("initial-cluster-token");
+function tokenOf(c: RestoreContext, backupPath: string, clusterText: string, revision: number): string {
+  const given = c.options.initialClusterToken;
   if (given !== "") return given;
   if (c.options.given("name")) return derivedToken(c, backupPath, clusterText);
   return `restore-${fingerprint(c, backupPath)}-${randomBytes(4).toString("hex")}-${revision}`;
 }
 
 /** Checks the options of a restore with `--cluster` that do not depend on the content of the backup. */
-async function checkedCluster(c: UtlContext, clusterText: string, clock: NodeClock): Promise<Cluster> {
+async function checkedCluster(c: RestoreContext, clusterText: string, clock: NodeClock): Promise<Cluster> {
   const { options } = c;
-  const conflict = replaced.find((name) => options.given(name));
+  const conflict = options.firstGiven("initial-cluster", "initial-advertise-peer-urls");
   if (conflict !== undefined) {
     throw new CommandError(Exit.badArgs, `--cluster already describes all members; remove --${conflict}`);
   }
   const cluster = parseDescription(c, clusterText);
   const [first = ""] = cluster.keys();
-  const name = options.given("name") ? options.string("name") : first;
+  const name = options.given("name") ? options.name : first;
   const own = cluster.get(name);
   if (own === undefined) throw new CommandError(Exit.badArgs, `--cluster has no member named ${JSON.stringify(name)}`);
   await checkDescription(
     { initialCluster: cluster, name, advertisePeerUrls: own },
     { sameUrls: (a, b) => sameUrls(a, b, { clock, timeoutMs: 5_000 }) },
   );
-  const unused = options.given("name") ? undefined : ["data-dir", "wal-dir"].find((option) => options.given(option));
+  const unused = options.given("name") ? undefined : options.firstGiven("data-dir", "wal-dir");
   if (unused !== undefined) {
     throw new CommandError(
       Exit.badArgs,
@@ -315,20 +315,20 @@ async function checkedCluster(c: UtlContext, clusterText: string, clock: NodeClo
 const lines = (...texts: readonly string[]): string => texts.map((text) => `${text}\n`).join("");
 
 /** Restores a whole cluster: one member with `--name`, or prints the commands for all members. */
-async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports }: Tools): Promise<void> {
+async function restoreCluster(c: RestoreContext, backupPath: string, { clock, ports }: Tools): Promise<void> {
   const { options } = c;
-  const clusterText = cleanClusterText(options.string("cluster"));
+  const clusterText = cleanClusterText(options.cluster);
   const members = await checkedCluster(c, clusterText, clock);
   const isPlan = !options.given("name");
-  const skipsChecksum = options.bool("skip-hash-check");
-  checkSameBackup(c, backupPath, options.string("initial-cluster-token"));
+  const skipsChecksum = options.skipHashCheck;
+  checkSameBackup(c, backupPath, options.initialClusterToken);
   // Only a plan needs this check. A restore verifies the backup itself.
   if (isPlan && !skipsChecksum) verifyBackup(backupPath, ports);
   const content = await inspectBackup(backupPath, ports);
   // Check the pages too: a member with a damaged database sends a snapshot with a correct checksum.
   if (isPlan) requireIntact(c.disk, backupPath);
   // With the token of printed commands, a plan prints these commands again.
-  const isNewPlan = isPlan && !plannedToken.test(options.string("initial-cluster-token"));
+  const isNewPlan = isPlan && !plannedToken.test(options.initialClusterToken);
   const { bump, warning } = (isNewPlan ? planRaise : memberRaise)(c, content.revision, clock.wallMs());
   checkRevisionsLeft(content.revision, bump);
   if (warning !== undefined) c.io.err(`Warning: ${warning}\n`);
@@ -354,8 +354,8 @@ async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports 
     );
     return;
   }
-  const name = options.string("name");
-  const dataDir = options.string("data-dir") || `${name}.etcd`;
+  const name = options.name;
+  const dataDir = options.dataDir || `${name}.etcd`;
   await restore(c, backupPath, { cluster, name, dataDir, bump, isByClock: false, dropsSpaceAlarms: true }, ports);
   const start = `--name ${shellWord(name)} --data-dir ${shellWord(dataDir)}`;
   c.io.out(lines(`Restored member ${name} to ${dataDir}.`, "", ...facts, ""));
@@ -363,7 +363,7 @@ async function restoreCluster(c: UtlContext, backupPath: string, { clock, ports 
 }
 
 /** Runs `snapshot restore`. */
-export async function runRestore(c: UtlContext): Promise<number> {
+export async function runRestore(c: RestoreContext): Promise<number> {
   const path = soleArgument(c, "snapshot restore requires exactly one argument");
   requireFile(c, path, "open");
   const clock = new NodeClock();
@@ -382,7 +382,7 @@ export async function runRestore(c: UtlContext): Promise<number> {
     const isPlan = c.options.given("cluster") && !c.options.given("name");
     const later = isPlan ? await findLaterWrites(c.disk, path) : undefined;
     if (later !== undefined) throw new CommandError(Exit.error, later.text, later.advice);
-    await (!isPlan && c.options.bool("skip-hash-check") ? withLaterWrites(c, path, run) : run(path));
+    await (!isPlan && c.options.skipHashCheck ? withLaterWrites(c, path, run) : run(path));
     return Exit.success;
   } catch (error) {
     throw toRestoreError(error);

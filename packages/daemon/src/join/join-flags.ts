@@ -8,7 +8,7 @@ export function completeJoinFlags(
   localAddress: string | undefined,
   isTls: boolean,
 ): ReturnType<CompleteFlags> {
-  if (!flags.isGiven("name") || flags.string("name") === "") {
+  if (!flags.isGiven("name") || flags.name === "") {
     return {
       flag: "--name",
       message: "quorate join needs --name; give the new member a name that no other member has",
@@ -17,11 +17,11 @@ export function completeJoinFlags(
   const address = localAddress === undefined ? undefined : { host: localAddress, port: 2380 };
   const problem = withoutStart(flags) ?? completeUrls(flags, address, isTls);
   if (problem !== undefined) return problem;
-  const peerUrls = flags.urls("initial-advertise-peer-urls");
+  const peerUrls = flags.initialAdvertisePeerUrls;
   if (!flags.isGiven("addresses-changed")) {
     if (flags.isGiven("initial-cluster"))
       flags.warn("quorate join ignores --initial-cluster; the members come from the cluster");
-    flags.set("initial-cluster", peerUrls.map((url) => `${flags.string("name")}=${url.text}`).join());
+    flags.set("initial-cluster", peerUrls.map((url) => `${flags.name}=${url.text}`).join());
   }
   flags.set("initial-cluster-state", "existing");
   return undefined;

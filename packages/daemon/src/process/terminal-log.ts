@@ -2,12 +2,12 @@
 import { resolve } from "node:path";
 import { ctlAdvice } from "@quorate/api";
 import { escapeControls, hexId, type LogLevel, type MemberId, wrapWords } from "@quorate/base";
-import { type MemberUrl, quorateVersion, type ServerConfig } from "@quorate/config";
+import { type MemberUrl, quorateVersion, type ServerConfig, type ServerFlagName } from "@quorate/config";
 import { unknownHost } from "@quorate/server";
 import { type JsonLogEntry, type TerminalEvent, terminalEventOf } from "./terminal-events.ts";
 
 /** With one of these settings, the operator has chosen etcd's log. */
-export const logFlags: readonly string[] = [
+export const logFlags: readonly ServerFlagName[] = [
   "logger",
   "log-format",
   "log-level",

@@ -55,8 +55,8 @@ export async function chooseSettings(
   enterWorkingDirectory();
   let defaults = { isNameDefault: false, isDirectoryDefault: false };
   const draft = read((flags) => {
-    const isNameDefault = !flags.isGiven("name") || flags.string("name") === "";
-    defaults = { isNameDefault, isDirectoryDefault: flags.string("data-dir") === "" };
+    const isNameDefault = !flags.isGiven("name") || flags.name === "";
+    defaults = { isNameDefault, isDirectoryDefault: flags.dataDir === "" };
     return completeStartFlags(flags, { host: unknownHost, port: 2380 });
   });
   if (draft.kind !== "serve") return { command: draft };

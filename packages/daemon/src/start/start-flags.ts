@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { settingItems } from "@quorate/base";
 import { hostName, isHost, localNetworks } from "@quorate/platform";
 import type { HostPort } from "@quorate/machine";
-import { type CompleteFlags, type GivenFlags, ValueError } from "@quorate/config";
+import { type CompleteFlags, type GivenFlags, type ServerFlagName, ValueError } from "@quorate/config";
 import { completeUrls, urlText } from "@quorate/server";
 import { isBehindNat, isLoopback, isPrivate } from "./own-address.ts";
 import { parseSeedPeers } from "./seed-peers.ts";
@@ -13,7 +13,7 @@ type Problem = ReturnType<CompleteFlags>;
 const byInit = "it finds its cluster through --peers, and `quorate init` bootstraps one";
 
 /** The flags that `quorate start` refuses, each with the reason. */
-const replaced: Readonly<Record<string, string>> = {
+const replaced: { readonly [Name in ServerFlagName]?: string } = {
   "initial-cluster": byInit,
   "initial-cluster-state": byInit,
   "initial-cluster-token": byInit,
@@ -43,12 +43,11 @@ export function protectionProblem({ hasKey, hasPeerTls, isInsecure }: Protection
   );
 }
 
-const tlsFlags = [
-  ...["cert-file", "key-file", "client-cert-file", "client-key-file", "trusted-ca-file", "auto-tls"].flatMap((name) => [
-    name,
-    `peer-${name}`,
-  ]),
-  ...["crl-file", "cert-allowed-hostname"].flatMap((name) => [`client-${name}`, `peer-${name}`]),
+const tlsFlags: readonly ServerFlagName[] = [
+  ...(["cert-file", "key-file", "client-cert-file", "client-key-file", "trusted-ca-file", "auto-tls"] as const).flatMap(
+    (name) => [name, `peer-${name}`] as const,
+  ),
+  ...(["crl-file", "cert-allowed-hostname"] as const).flatMap((name) => [`client-${name}`, `peer-${name}`] as const),
   "peer-cert-allowed-cn",
 ];
 
@@ -58,7 +57,7 @@ const urlFlags = [
   "listen-client-urls",
   "listen-client-http-urls",
   "advertise-client-urls",
-];
+] as const;
 
 /** With a cluster key, only the port for metrics and health is open without a certificate. */
 function keyProblem(flags: GivenFlags): Problem {
@@ -69,7 +68,7 @@ function keyProblem(flags: GivenFlags): Problem {
       message: `--${other} has no effect with --cluster-key, which issues all certificates; leave one out`,
     };
   for (const name of urlFlags.filter((one) => flags.isGiven(one))) {
-    const plain = flags.urls(name).find(({ scheme }) => scheme === "http" || scheme === "unix");
+    const plain = flags.get(name).find(({ scheme }) => scheme === "http" || scheme === "unix");
     if (plain === undefined) continue;
     const advice = `write ${plain.scheme}s://. For health checks without a certificate, set --listen-metrics-urls`;
     return {
@@ -87,9 +86,9 @@ const ports = [
 
 /** With etcd's TLS flags, a port is open without a certificate only if the operator has written its URL. */
 function openPortProblem(flags: GivenFlags): Problem {
-  const isProtected = (prefix: string): boolean =>
-    flags.string(`${prefix}cert-file`) !== "" &&
-    (flags.string(`${prefix}trusted-ca-file`) !== "" || flags.bool(`${prefix}client-cert-auth`));
+  const isProtected = (prefix: "" | "peer-"): boolean =>
+    flags.get(`${prefix}cert-file`) !== "" &&
+    (flags.get(`${prefix}trusted-ca-file`) !== "" || flags.get(`${prefix}client-cert-auth`));
   const open = ports.find(({ prefix, urls }) => !isProtected(prefix) && !urls.some((name) => flags.isGiven(name)));
   if (open === undefined) return undefined;
   const { name, prefix, urls } = open;
@@ -103,7 +102,7 @@ function openPortProblem(flags: GivenFlags): Problem {
 
 function hostsProblem(flags: GivenFlags, hasKey: boolean): Problem {
   const flag = "--certificate-hosts";
-  const hosts = settingItems(flags.string("certificate-hosts"));
+  const hosts = settingItems(flags.certificateHosts);
   if (hosts.length > 0 && !hasKey) return { flag, message: `${flag} has no effect without --cluster-key` };
   const wrong = hosts.find((host) => !isHost(host));
   if (wrong === undefined) return undefined;
@@ -115,8 +114,8 @@ function hostsProblem(flags: GivenFlags, hasKey: boolean): Problem {
 
 function peersProblem(flags: GivenFlags, isTls: boolean): Problem {
   try {
-    const own = flags.urls("advertise-client-urls");
-    const seedPeers = parseSeedPeers(flags.string("peers"), isTls);
+    const own = flags.advertiseClientUrls;
+    const seedPeers = parseSeedPeers(flags.peers, isTls);
     const url = own.find((one) => seedPeers.some(({ host, port }) => host === one.host && port === one.port));
     return url && { flag: "--peers", message: `--peers has the client URL ${url.text}; write the peer ports` };
   } catch (error) {
@@ -131,19 +130,19 @@ function peersProblem(flags: GivenFlags, isTls: boolean): Problem {
  */
 export function completeStartFlags(flags: GivenFlags, address: HostPort, isAbsent = false): Problem {
   for (const [name, why] of Object.entries(replaced)) {
-    if (flags.isGiven(name))
+    if (flags.isGiven(name as ServerFlagName))
       return { flag: `--${name}`, message: `quorate start takes no --${name}, because ${why}; remove the setting` };
   }
-  const hasKey = flags.string("cluster-key") !== "";
-  const hasPeerTls = flags.string("peer-cert-file") !== "" || flags.bool("peer-auto-tls");
-  const message = protectionProblem({ hasKey, hasPeerTls, isInsecure: flags.bool("insecure") });
+  const hasKey = flags.clusterKey !== "";
+  const hasPeerTls = flags.peerCertFile !== "" || flags.peerAutoTls;
+  const message = protectionProblem({ hasKey, hasPeerTls, isInsecure: flags.insecure });
   if (message !== undefined) return { flag: "--insecure", message };
-  if (!flags.isGiven("name") || flags.string("name") === "") flags.set("name", hostName());
+  if (!flags.isGiven("name") || flags.name === "") flags.set("name", hostName());
   const hasClientUrls = flags.isGiven("listen-client-urls") || flags.isGiven("advertise-client-urls");
-  const defaults = ["listen-peer-urls", "listen-client-urls"].filter((name) => !flags.isGiven(name));
-  const typedUrls = flags.isGiven("initial-advertise-peer-urls") ? flags.urls("initial-advertise-peer-urls") : [];
+  const defaults = (["listen-peer-urls", "listen-client-urls"] as const).filter((name) => !flags.isGiven(name));
+  const typedUrls = flags.isGiven("initial-advertise-peer-urls") ? flags.initialAdvertisePeerUrls : [];
   const outer = typedUrls.map(({ host }) => host).filter((host) => isBehindNat(host, localNetworks()));
-  const isClientTls = hasKey || flags.string("cert-file") !== "" || flags.bool("auto-tls");
+  const isClientTls = hasKey || flags.certFile !== "" || flags.autoTls;
   const problem =
     (hasKey ? keyProblem(flags) : undefined) ??
     (hasPeerTls ? openPortProblem(flags) : undefined) ??
@@ -151,12 +150,12 @@ export function completeStartFlags(flags: GivenFlags, address: HostPort, isAbsen
     completeUrls(flags, address, isClientTls) ??
     peersProblem(flags, hasKey || hasPeerTls);
   if (problem !== undefined) return problem;
-  const [client] = flags.urls("advertise-client-urls");
+  const [client] = flags.advertiseClientUrls;
   // The tools ask 127.0.0.1 by default. With a host name, the member listens at all addresses.
   if (!hasClientUrls && client !== undefined && isIP(client.host) !== 0 && !isLoopback(client.host))
     flags.set("listen-client-urls", `${client.text},${urlText(client.scheme, "127.0.0.1", client.port)}`);
   for (const name of defaults) {
-    const url = flags.urls(name).find(({ host }) => outer.includes(host));
+    const url = flags.get(name).find(({ host }) => outer.includes(host));
     if (url === undefined) continue;
     const everywhere = urlText(url.scheme, isIP(url.host) === 6 ? "::" : "0.0.0.0", url.port);
     const absence = `${url.host} is in no network of this machine`;
@@ -168,7 +167,7 @@ export function completeStartFlags(flags: GivenFlags, address: HostPort, isAbsen
     }
   }
   for (const name of isAbsent ? defaults : []) {
-    const urls = flags.urls(name).map(({ scheme, port }) => urlText(scheme, "127.0.0.1", port));
+    const urls = flags.get(name).map(({ scheme, port }) => urlText(scheme, "127.0.0.1", port));
     flags.set(name, [...new Set(urls)].join());
   }
   if (!flags.isGiven("auto-defrag")) flags.set("auto-defrag", "true");

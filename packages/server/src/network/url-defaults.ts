@@ -62,17 +62,20 @@ const listenAt = (url: MemberUrl): string =>
 /** Completes one pair of flags. @returns false if that needs the address of this machine, which is unknown. */
 function completePair(
   flags: GivenFlags,
-  [advertise, listen]: readonly [string, string],
+  [advertise, listen]: readonly [
+    advertise: "initial-advertise-peer-urls" | "advertise-client-urls",
+    listen: "listen-peer-urls" | "listen-client-urls",
+  ],
   fallback: { scheme: string; host: string | undefined; port: number },
 ): boolean {
   if (!flags.isGiven(advertise)) {
     const { scheme, host, port } = fallback;
-    const listened = flags.isGiven(listen) ? flags.urls(listen) : [];
+    const listened = flags.isGiven(listen) ? flags.get(listen) : [];
     if (host === undefined && (listened.length === 0 || listened.some(isWildcard))) return false;
     const urls = listened.map((url) => (isWildcard(url) ? urlText(url.scheme, host ?? "", url.port) : url.text));
     flags.set(advertise, urls.length > 0 ? urls.join() : urlText(scheme, host ?? "", port));
   }
-  if (!flags.isGiven(listen)) flags.set(listen, [...new Set(flags.urls(advertise).map(listenAt))].join());
+  if (!flags.isGiven(listen)) flags.set(listen, [...new Set(flags.get(advertise).map(listenAt))].join());
   return true;
 }
 
@@ -98,7 +101,7 @@ export function completeUrls(
     flag: `--${flag}`,
     message: `cannot tell at which address the cluster reaches this machine; check the URL of the cluster, or set --${flag}`,
   });
-  const hasPeerTls = flags.string("peer-cert-file") + flags.string("cluster-key") !== "" || flags.bool("peer-auto-tls");
+  const hasPeerTls = flags.peerCertFile + flags.clusterKey !== "" || flags.peerAutoTls;
   const scheme = hasPeerTls ? "https" : "http";
   if (
     !completePair(flags, ["initial-advertise-peer-urls", "listen-peer-urls"], {
@@ -109,9 +112,9 @@ export function completeUrls(
   ) {
     return missing("initial-advertise-peer-urls");
   }
-  const peerUrls = flags.urls("initial-advertise-peer-urls");
+  const peerUrls = flags.initialAdvertisePeerUrls;
   const peer = peerUrls.find((url) => !isSocketFile(url));
-  const peerPort = flags.urls("listen-peer-urls").find((url) => !isSocketFile(url))?.port ?? 2380;
+  const peerPort = flags.listenPeerUrls.find((url) => !isSocketFile(url))?.port ?? 2380;
   const client = { scheme: isClientTls ? "https" : "http", host: peer?.host, port: Math.max(1, peerPort - 1) };
   if (!completePair(flags, ["advertise-client-urls", "listen-client-urls"], client))
     return missing("advertise-client-urls");
