@@ -49,7 +49,7 @@ const readAccess = (database: Backend): StoredAccess => ({
 
 function writeAccess(database: Backend, access: StoredAccess): void {
   const [users, roles] = [userRecords(tableOf(database, "authUsers")), roleRecords(tableOf(database, "authRoles"))];
-  for (const records of [users, roles]) for (const { name } of records.all()) records.delete(name);
+  for (const records of [users, roles]) for (const name of records.names()) records.delete(name);
   for (const user of access.users) users.put(user);
   for (const role of access.roles) roles.put(role);
   putAuthState(database, access);

@@ -174,11 +174,11 @@ function registerReads(routes: ServiceRoutes, context: CallContext): void {
   });
   serve(AuthMethods.userList, (auth, who) => {
     refuse(auth.checkAdmin(who));
-    return listOf(auth.users.all().map(({ name }) => name));
+    return listOf(auth.users.names());
   });
   serve(AuthMethods.roleList, (auth, who) => {
     refuse(auth.checkAdmin(who));
-    return listOf(auth.roles.all().map(({ name }) => name));
+    return listOf(auth.roles.names());
   });
   serve(AuthMethods.userGet, (auth, who, request) => {
     const name = storedName(request.name);

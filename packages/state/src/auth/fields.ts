@@ -67,41 +67,48 @@ export const byteText: ProtoCodec<string> = { decode: textOfBytes, encode: bytes
 
 export const textField = (no: number): ProtoField<string> => converted(bytesField(no), textOfBytes, bytesOfText);
 
-/** Returns the values of a message by field number. */
-function wireValues(message: Uint8Array): Map<number, WireValue[]> {
-  const found = new Map<number, WireValue[]>();
-  const add = (tag: number, value: WireValue): void => {
-    found.getOrInsert(tag >>> 3, []).push(value);
-  };
+const noValues: readonly WireValue[] = [];
+
+/** Returns the values of a message by field number, up to `noMax`. */
+function wireValues(message: Uint8Array, noMax: number): (WireValue[] | undefined)[] {
+  const found = new Array<WireValue[] | undefined>(noMax + 1);
   decodeCommitted((reader, end) => {
     while (reader.at < end) {
       const tag = reader.tag(end);
-      if ((tag & 7) === 2) add(tag, reader.bytes());
-      else if ((tag & 7) === 0) add(tag, reader.int32());
-      else reader.skip(tag);
+      const value = (tag & 7) === 2 ? reader.bytes() : (tag & 7) === 0 ? reader.int32() : undefined;
+      if (value === undefined) reader.skip(tag);
+      else if (tag >>> 3 <= noMax) (found[tag >>> 3] ??= []).push(value);
     }
   }, message);
   return found;
 }
 
-/** @param fields in the order of their numbers. */
+/**
+ * A role can have thousands of permissions, and each is a message. So both directions use plain loops.
+ *
+ * @param fields in the order of their numbers.
+ */
 export function messageCodec<T>(fields: { readonly [Name in keyof T]: ProtoField<T[Name]> }): ProtoCodec<T> {
   const names = Object.keys(fields) as (keyof T)[];
+  const noMax = Math.max(...names.map((name) => fields[name].no));
   return {
     decode: (message) => {
-      const values = wireValues(message);
-      return Object.fromEntries(names.map((name) => [name, fields[name].read(values.get(fields[name].no) ?? [])])) as T;
+      const values = wireValues(message, noMax);
+      const decoded = {} as T;
+      for (const name of names) decoded[name] = fields[name].read(values[fields[name].no] ?? noValues);
+      return decoded;
     },
     encode: (message) => {
       // Nested messages use the shared writer too, so they are encoded first.
-      const all = names.flatMap((name) =>
-        fields[name].write(message[name]).map((value) => ({ no: fields[name].no, value })),
-      );
+      const all = names.map((name) => fields[name].write(message[name]));
       const writer = startWriter();
-      for (const { no, value } of all.reverse()) {
-        if (isBytes(value)) writer.bytes(value);
-        else writer.varint(value);
-        writer.uvarint((no << 3) | (isBytes(value) ? 2 : 0));
+      for (let at = names.length - 1; at >= 0; at--) {
+        const { no } = fields[names[at] as keyof T];
+        for (const value of (all[at] as readonly WireValue[]).toReversed()) {
+          if (isBytes(value)) writer.bytes(value);
+          else writer.varint(value);
+          writer.uvarint((no << 3) | (isBytes(value) ? 2 : 0));
+        }
       }
       return writer.finish();
     },

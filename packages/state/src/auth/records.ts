@@ -1,5 +1,5 @@
 /** The rows of the buckets `authUsers` and `authRoles`: `authpb.User` and `authpb.Role`. */
-import { bytesOfText } from "@quorate/base";
+import { bytesOfText, emptyBytes, textOfBytes } from "@quorate/base";
 import type { StateTable } from "../ports.ts";
 import {
   bytesField,
@@ -84,8 +84,15 @@ export class Records<T extends { readonly name: string }> {
   /** Returns all records, sorted by name. */
   all(): T[] {
     const records: T[] = [];
-    this.#table.range(new Uint8Array(0), undefined, (_key, row) => records.push(this.#codec.decode(row)) > 0);
+    this.#table.range(emptyBytes, undefined, (_key, row) => records.push(this.#codec.decode(row)) > 0);
     return records;
+  }
+
+  /** Returns the sorted names, without decoding the records. */
+  names(): string[] {
+    const names: string[] = [];
+    this.#table.range(emptyBytes, undefined, (key) => names.push(textOfBytes(key)) > 0);
+    return names;
   }
 
   put(record: T): void {
