@@ -1,4 +1,4 @@
-import { encodeKeyValue, encodeWatchResponse, EventType, type ResponseHeader } from "@quorate/api";
+import { EventType, type KeyValue, type ResponseHeader, startWriter, writeKeyValue, type Writer } from "@quorate/api";
 import type { WatchBatch, WatchEvent } from "@quorate/client";
 import type { Namespace } from "../namespace.ts";
 
@@ -8,6 +8,11 @@ export interface EventFilter {
   readonly skipPuts: boolean;
   readonly skipDeletions: boolean;
 }
+
+/** The protobuf tags of the events in a `WatchResponse`, and of the fields of an `Event`. */
+const tag = { events: 0x5a, type: 0x08, kv: 0x12, prevKv: 0x1a } as const;
+/** A buffer takes no further event after this size, because a client that waits for one of them keeps all alive. */
+const sharedBytesMax = 32 * 1024;
 
 const passes = ({ type }: WatchEvent, { skipPuts, skipDeletions }: EventFilter): boolean =>
   !(type === "put" ? skipPuts : skipDeletions);
@@ -53,17 +58,38 @@ export class SharedEventBatch {
     return fields.slice(omitted.length);
   }
 
+  /** A buffer for each event would cost more than its encoding, so neighbours share one. */
   #encode(filter: EventFilter): Uint8Array[] {
     const fields: Uint8Array[] = [];
-    for (const { type, kv, prevKv } of this.#events.filter((event) => passes(event, filter))) {
-      const strip = (pair: typeof kv): Uint8Array => encodeKeyValue({ ...pair, key: this.#namespace.strip(pair.key) });
-      const event = {
-        type: type === "put" ? EventType.PUT : EventType.DELETE,
-        kv: strip(kv),
-        prevKv: filter.withPrevious && prevKv !== undefined ? strip(prevKv) : undefined,
-      };
-      fields.push(encodeWatchResponse({ events: [event] }));
+    const events = this.#events.filter((event) => passes(event, filter));
+    // The writer goes backwards.
+    while (events.length > 0) {
+      const writer = startWriter();
+      const marks = [0];
+      while (events.length > 0 && -writer.mark() < sharedBytesMax) {
+        this.#writeEvent(writer, events.pop() as WatchEvent, filter.withPrevious);
+        marks.push(writer.mark());
+      }
+      const bytes = writer.finish();
+      for (let at = 1; at < marks.length; at++)
+        fields.push(bytes.subarray(bytes.length + (marks[at] as number), bytes.length + (marks[at - 1] as number)));
     }
-    return fields;
+    return fields.reverse();
+  }
+
+  #writeEvent(writer: Writer, { type, kv, prevKv }: WatchEvent, withPrevious: boolean): void {
+    const end = writer.mark();
+    if (withPrevious && prevKv !== undefined) this.#writePair(writer, tag.prevKv, prevKv);
+    this.#writePair(writer, tag.kv, kv);
+    writer.numberField(tag.type, type === "put" ? EventType.PUT : EventType.DELETE);
+    writer.uvarint(end - writer.mark());
+    writer.uvarint(tag.events);
+  }
+
+  #writePair(writer: Writer, pairTag: number, pair: KeyValue): void {
+    const end = writer.mark();
+    writeKeyValue(writer, { ...pair, key: this.#namespace.strip(pair.key) });
+    writer.uvarint(end - writer.mark());
+    writer.uvarint(pairTag);
   }
 }
