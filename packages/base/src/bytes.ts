@@ -27,24 +27,30 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 export const dataViewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /**
- * Like `compareBytes`, for `a[fromA, toA)` and `b[fromB, toB)`. It skips equal blocks in a sixth of the time that their bytes
- * would take. To create a view takes longer than most comparisons, so a sort should keep its views.
+ * Returns how many of the first `length` bytes from `a[fromA]` and `b[fromB]` on are equal. It skips equal blocks in a sixth
+ * of the time that their bytes would take.
  */
-export function compareViews(a: DataView, fromA: number, toA: number, b: DataView, fromB: number, toB: number): number {
-  const shared = Math.min(toA - fromA, toB - fromB);
+export function commonLength(a: DataView, fromA: number, b: DataView, fromB: number, length: number): number {
   let at = 0;
-  for (; at + 16 <= shared; at += 16) {
+  for (; at + 16 <= length; at += 16) {
     const first = a.getInt32(fromA + at, true) ^ b.getInt32(fromB + at, true);
     const second = a.getInt32(fromA + at + 4, true) ^ b.getInt32(fromB + at + 4, true);
     const third = a.getInt32(fromA + at + 8, true) ^ b.getInt32(fromB + at + 8, true);
     const fourth = a.getInt32(fromA + at + 12, true) ^ b.getInt32(fromB + at + 12, true);
     if ((first | second | third | fourth) !== 0) break;
   }
-  for (; at < shared; at++) {
-    const difference = a.getUint8(fromA + at) - b.getUint8(fromB + at);
-    if (difference !== 0) return difference;
-  }
-  return toA - fromA - (toB - fromB);
+  while (at < length && a.getUint8(fromA + at) === b.getUint8(fromB + at)) at++;
+  return at;
+}
+
+/**
+ * Like `compareBytes`, for `a[fromA, toA)` and `b[fromB, toB)`. To create a view takes longer than most comparisons, so a
+ * sort should keep its views.
+ */
+export function compareViews(a: DataView, fromA: number, toA: number, b: DataView, fromB: number, toB: number): number {
+  const shared = Math.min(toA - fromA, toB - fromB);
+  const at = commonLength(a, fromA, b, fromB, shared);
+  return at < shared ? a.getUint8(fromA + at) - b.getUint8(fromB + at) : toA - fromA - (toB - fromB);
 }
 
 /** Returns whether both have the same bytes. */

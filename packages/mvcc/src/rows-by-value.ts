@@ -1,4 +1,4 @@
-import { compareViews, dataViewOf } from "@quorate/base";
+import { commonLength, compareViews, dataViewOf } from "@quorate/base";
 import { WordColumn } from "./columns.ts";
 import { RowReader } from "./key-value.ts";
 import { RowCopies } from "./row-slab.ts";
@@ -14,15 +14,21 @@ export class RowsByValue {
   /** Where the value is in each row. */
   readonly #starts: WordColumn = new WordColumn();
   readonly #ends: WordColumn = new WordColumn();
+  /** All values so far begin with this number of equal bytes, as documents of one kind often do. Comparisons skip them. */
+  #prefixBytes: number = Number.POSITIVE_INFINITY;
 
   /** @returns the length of the row's value. */
   add(row: Uint8Array): number {
     reader.read(row);
-    this.#rows.push(dataViewOf(this.#copies.keep(row)));
-    this.#starts.push(reader.valueStart);
-    this.#ends.push(reader.valueEnd);
+    const { valueStart, valueEnd } = reader;
+    const view = dataViewOf(this.#copies.keep(row));
+    this.#rows.push(view);
+    this.#starts.push(valueStart);
+    this.#ends.push(valueEnd);
     this.bytes += row.length;
-    return reader.valueEnd - reader.valueStart;
+    const lengthMax = Math.min(this.#prefixBytes, valueEnd - valueStart);
+    this.#prefixBytes = commonLength(this.#rows[0] as DataView, this.#starts.at(0), view, valueStart, lengthMax);
+    return valueEnd - valueStart;
   }
 
   at(number: number): Uint8Array {
@@ -33,8 +39,9 @@ export class RowsByValue {
   /** Compares the values of two rows. */
   compare(a: number, b: number): number {
     const rows = this.#rows;
-    const starts = this.#starts;
     const ends = this.#ends;
-    return compareViews(rows[a] as DataView, starts.at(a), ends.at(a), rows[b] as DataView, starts.at(b), ends.at(b));
+    const fromA = this.#starts.at(a) + this.#prefixBytes;
+    const fromB = this.#starts.at(b) + this.#prefixBytes;
+    return compareViews(rows[a] as DataView, fromA, ends.at(a), rows[b] as DataView, fromB, ends.at(b));
   }
 }
