@@ -42,7 +42,8 @@ export function useNativeCrc32c(crc32c: Crc32c): void {
  * @returns the new checksum, unsigned 32 bits.
  */
 export function crc32cUpdate(crc: number, bytes: Uint8Array, from = 0, to: number = bytes.length): number {
-  if (native !== undefined && to - from >= nativeBytesMin) return native(bytes.subarray(from, to), crc >>> 0);
+  if (native !== undefined && to - from >= nativeBytesMin)
+    return native(to - from === bytes.length ? bytes : bytes.subarray(from, to), crc >>> 0);
   let c = ~crc;
   let i = from;
   const t = slices;
