@@ -53,7 +53,7 @@ class StoryRun {
     const backup = await this.#begin();
     for (const [at, step] of this.#story.steps.entries()) {
       this.site.listener?.onStep(step, this.site.machines);
-      if (!(await this.#take(step, backup, at + 2))) break;
+      if (!(await this.#take(step, backup, at + 2, this.#story.steps[at + 1]))) break;
     }
     return await this.#end(backup);
   }
@@ -107,7 +107,7 @@ class StoryRun {
     this.#serving = await this.#judge.write();
   }
 
-  async #take(step: StoryStep, backup: Backup, copy?: number): Promise<boolean> {
+  async #take(step: StoryStep, backup: Backup, copy?: number, next?: StoryStep): Promise<boolean> {
     const { site } = this;
     site.note(`step: ${stepText(step)}`);
     const machines = step.machines.map((name) => site.machine(name));
@@ -133,7 +133,8 @@ class StoryRun {
     const mustGoOn = isEstablished && !hasOlderRight && !hasOlderQuorum ? others : [];
     const stopped = mustGoOn.find((one) => !this.#serving.includes(one));
     check(stopped === undefined, "stray", () => `${machine.name} has stopped the established member ${stopped?.name}`);
-    await this.#repair(earlierFaults);
+    // An operator trusts a copy because it still waits, so the faults last through that step too.
+    if (next?.kind !== "trust-copy") await this.#repair(earlierFaults);
     return isTaken;
   }
 
