@@ -22,6 +22,7 @@ const bugs = [
   ["snapshot", "snapshot-keeps-members", "but has applied the voters"],
   ["wiped", "new-disk-not-noticed", lost],
   ["rolled-back", "copy-needs-one-report", lost],
+  ["outdated-report", "copy-trusts-outdated-report", lost],
   ["grow-large", "ack-before-it-is-durable", lost],
   ["shrink-large", "commit-not-inferred", lost],
   ["replace-large", "joint-vote-by-one-half", twoLeaders],

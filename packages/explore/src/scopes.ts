@@ -33,6 +33,17 @@ export const scopes: readonly NamedScope[] = [
   { name: "snapshot", size: "small", ...snapshot },
   { name: "wiped", size: "small", ...three, puts: 1, crashes: 0, loss: "wiped" },
   { name: "rolled-back", size: "small", ...rolledBack },
+  {
+    name: "outdated-report",
+    size: "small",
+    ...rolledBack,
+    crashes: 1,
+    crasher: 1,
+    preVote: true,
+    loser: 2,
+    candidates: [1, 3],
+    proposers: [1],
+  },
 
   { name: "grow-large", size: "large", ...grow, terms: 2, puts: 1 },
   { name: "shrink-large", size: "large", ...shrink, puts: 1 },

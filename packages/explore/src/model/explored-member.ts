@@ -72,7 +72,7 @@ export class ExploredMember {
     const from = this.host.raw.id;
     const talksTo = (id: MemberId): boolean => returned?.talksTo(id) ?? true;
     const calls = idsOf(scope).flatMap((to): Packet[] =>
-      to === from || talksTo(to) ? [] : [{ kind: "call", from, to }],
+      to !== from && returned?.calls(to) === true ? [{ kind: "call", from, to }] : [],
     );
     return [
       ...this.#outbox.filter(({ to }) => talksTo(to)).map(packetOf),
@@ -90,10 +90,12 @@ export class ExploredMember {
     const mayCampaign = host.raw.role !== "leader" && (scope.candidates?.includes(number) ?? true);
     if (mayCampaign && host.raw.term < firstTerm + scope.terms) moves.push({ kind: "campaign" });
     if (host.hasWaitingChange) moves.push({ kind: "apply" });
-    moves.push({ kind: host.unsynced === undefined ? "stall" : "sync" });
-    disksDuring(host.disk, host.unsynced ?? []).forEach((disk, kept) => {
-      for (const commit of commitsAfterCrash(disk)) moves.push({ kind: "crash", kept, commit });
-    });
+    if ((scope.crasher ?? number) === number) {
+      moves.push({ kind: host.unsynced === undefined ? "stall" : "sync" });
+      disksDuring(host.disk, host.unsynced ?? []).forEach((disk, kept) => {
+        for (const commit of commitsAfterCrash(disk)) moves.push({ kind: "crash", kept, commit });
+      });
+    }
     const mayLose = host.unsynced === undefined && (scope.loser ?? number) === number;
     if (scope.loss !== undefined && mayLose) moves.push({ kind: "loseDisk", loss: scope.loss });
     if (scope.hasLateMessage === true)

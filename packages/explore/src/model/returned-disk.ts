@@ -87,7 +87,6 @@ export const recordAfter = (loss: DiskLoss): DiskRecord =>
   loss === "wiped" ? { disk: { name: "new", generation: 0 }, peers: {} } : { disk: knownDisk, peers: {}, copy: loss };
 
 const doNothing = (): undefined => undefined;
-const noMembers = (): never[] => [];
 const zero = (): number => 0;
 const fixedNonce = (): bigint => 1n;
 
@@ -111,11 +110,14 @@ type FenceArguments = ConstructorParameters<typeof OwnFence>;
 /** One process of a member that has lost data. It is also the identity file, the link and the handshakes of its fence. */
 export class ReturnedDisk {
   record: DiskRecord;
+  readonly isRunning = true;
   /** The peers whose handshake has shown no conflict. Only with them does the process exchange Raft messages. */
   readonly #peers: MemberId[] = [];
   readonly #host: RaftHost;
   readonly #fence: OwnFence;
   #sent: Message[] = [];
+  /** The serial of the request whose answer the fence is taking, or 0. */
+  #requestSerial = 0;
 
   constructor(host: RaftHost, record: DiskRecord) {
     this.record = record;
@@ -132,7 +134,7 @@ export class ReturnedDisk {
     const parts = {
       link: this,
       own: this,
-      handshakes: { isRunning: true, all: noMembers },
+      handshakes: this,
       random: { u64: fixedNonce },
     };
     this.#fence = new OwnFence(
@@ -152,11 +154,20 @@ export class ReturnedDisk {
     return this.#peers.includes(id);
   }
 
+  /** Tells whether the process may call a peer. A copy that waits can get any number of reports. */
+  calls(id: MemberId): boolean {
+    return !this.talksTo(id) || this.isFenced;
+  }
+
+  /** Takes the answer to a call that has just begun. */
   onHandshake(handshake: Handshake): void {
-    if (this.talksTo(handshake.id) || conflictOf(this.for(), handshake) !== undefined) return;
-    this.#peers.push(handshake.id);
+    if (!this.calls(handshake.id) || conflictOf(this.for(), handshake) !== undefined) return;
+    const isFirst = !this.talksTo(handshake.id);
+    this.#requestSerial = this.#serial + 1;
+    if (isFirst) this.#peers.push(handshake.id);
     this.#peers.sort(compareIds);
-    this.#fence.onReport(handshake, true, false);
+    this.#fence.onReport(handshake, isFirst, false);
+    this.#requestSerial = 0;
     // The end of a reported log counts only for some seconds. The search takes the worst case, in which they are over.
     this.#fence.onGone(handshake.id);
     if (this.isFenced) this.#fence.reconcile();
@@ -168,9 +179,25 @@ export class ReturnedDisk {
     return this.#sent.splice(0);
   }
 
-  for(): Handshake {
-    return handshakeOf(this.#host, noMember, this.record.disk);
+  /** The fence only compares a request with the first report of a peer. So serials rise only then, and stay finite. */
+  get #serial(): number {
+    return 2 * this.#peers.length;
   }
+
+  for(): Handshake {
+    return { ...handshakeOf(this.#host, noMember, this.record.disk), serial: this.#serial };
+  }
+
+  all(): never[] {
+    return [];
+  }
+
+  find(): { requestSerial: number } {
+    return { requestSerial: this.#requestSerial };
+  }
+
+  /** The search tries each call anyway. */
+  wantReport(): void {}
 
   send(messages: readonly Message[]): void {
     this.#sent.push(...messages);

@@ -16,6 +16,8 @@ export interface Scope {
   readonly proposers?: readonly number[];
   /** The most crashes in one run. */
   readonly crashes: number;
+  /** The number of the only member that may crash, or stop syncing. By default, any member may. */
+  readonly crasher?: number;
   /** An election begins with a pre-vote. */
   readonly preVote?: boolean;
   /** The network may delay one message of a run, and deliver it at any later time, also more than once. */

@@ -54,38 +54,57 @@ test("a copy among four voters gives no vote while the leader can count its forg
   expect(replayStory(scopeNamed("rolled-back-among-four"), story)).toEqual(noVote);
 });
 
-test("a copy gives no vote on the report of a follower whose leader has crashed since", () => {
-  const story = `
+test.each([
+  ["follows the leader", ""],
+  ["is in a pre-vote", "m3 campaigns  # m3 has no leader now, but keeps its term."],
+])("a copy asks again if a voter has reported while it %s, and that leader has crashed since", (_what, preVote) => {
+  const before = `
     m1 stops syncing
     m1 takes a put
     m2 answers the append of m1
     m2 is rolled back
+    ${preVote}
     m3 answers the call of m2
     m3 answers the append of m1  # The original m2 and m3 are a quorum, which commits the put.
     m1 restarts with commit 1
-    m1 answers the call of m2
-    m1 campaigns
-    m2 answers the request for a vote of m1`;
-  const step = "m2 answers the request for a vote of m1";
-  expect(replayStory(scopeNamed("rolled-back-large"), story)).toEqual({ kind: "impossible", step });
+    m1 answers the call of m2`;
+  const electing = (name) => `
+    ${name} campaigns
+    m2 answers the request for a pre-vote of ${name}
+    m2 answers the request for a vote of ${name}`;
+  const replay = (...parts) => replayStory(scopeNamed("outdated-report"), [before, ...parts].join("\n"));
+  const again = "m3 answers the call of m2";
+  const impossible = (step) => ({ kind: "impossible", step });
+  expect(replay(electing("m1"))).toEqual(impossible("m2 answers the request for a pre-vote of m1"));
+  expect(replay(again, electing("m1"))).toEqual(impossible("m2 answers the request for a vote of m1"));
+  expect(replay(again, electing("m3"))).toEqual({ kind: "safe" });
 });
 
-test("known issue: a write is lost if a voter reports its log during a pre-vote, and the leader then crashes", () => {
+test("known issue: a write is lost if a leader has lost its vote, and no report names it", () => {
   const story = `
-    m1 stops syncing
+    m1 proposes remove m1
+    m2 answers the append of m1
+    m4 answers the append of m1
+    m3 answers the append of m1
+    m3 answers the append of m1
     m1 takes a put
     m2 answers the append of m1
+    m1 applies a change
+    m3 gets the heartbeat of m1
+    m4 gets the heartbeat of m1
+    m3 applies a change
+    m4 applies a change
     m2 is rolled back
-    m3 campaigns  # m3 has no leader now, but keeps its term.
+    m3 campaigns
+    m4 campaigns
     m3 answers the call of m2
-    m3 answers the append of m1
-    m1 restarts with commit 1
-    m1 answers the call of m2
-    m1 campaigns
-    m2 answers the request for a pre-vote of m1
-    m2 answers the request for a vote of m1`;
-  const result = replayStory({ ...scopeNamed("rolled-back-large"), preVote: true }, story);
-  expect(result).toEqual({ kind: "fault", fault: lostPut(3).fault.replace("m3", "m1") });
+    m4 answers the call of m2
+    m3 answers the call of m2
+    m4 answers the append of m1  # The original m2 and m4 are a quorum, which commits the put.
+    m2 answers the request for a pre-vote of m3
+    ${noVote.step}`;
+  const scope = { ...scopeNamed("rolled-back"), members: 4, voters: 4, preVote: true, plans: [["remove m1"]] };
+  expect(replayStory(scope, story)).toEqual(lostPut(4));
 });
 
 test("known issue: a write of a removal is lost if the only remaining voter that has it is rolled back", () => {

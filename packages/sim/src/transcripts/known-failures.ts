@@ -6,7 +6,6 @@ export const knownFailures: Readonly<Record<string, string>> = {
   "known-issues/all-listed-members-are-empty-with-rejoin.txt": "loss",
   "known-issues/damaged-files-of-an-evicted-member.txt": "left-behind",
   "known-issues/old-machine-of-a-moved-member.txt": "loss",
-  "known-issues/old-machine-starts-too-early.txt": "stray",
   "known-issues/second-restore-without-a-jump.txt": "stray",
   "known-issues/two-clusters-after-a-restore.txt": "split",
   "known-issues/two-clusters-after-a-second-init.txt": "split",

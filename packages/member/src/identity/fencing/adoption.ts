@@ -30,6 +30,7 @@ export class Adoption {
   readonly #own: OwnHandshake;
   readonly #fence: OwnFence;
   readonly #job: Job;
+  readonly #reports: FloorCollector;
 
   constructor(context: CoreContext, handshakes: Handshakes, own: OwnHandshake, fence: OwnFence) {
     this.#context = context;
@@ -37,6 +38,7 @@ export class Adoption {
     this.#own = own;
     this.#fence = fence;
     this.#job = context.tasks.job();
+    this.#reports = new FloorCollector(context.localId, 0n);
   }
 
   reconcile(): void {
@@ -50,11 +52,15 @@ export class Adoption {
     const helper = helpers.find(({ id, handshake }) => handshake?.lead === id) ?? helpers[0];
     if (helper !== undefined) return this.#job.run(() => this.#poll(helper, own));
     // Without a leader, the reports of the other voters can confirm that this member has never published.
-    const reports = new FloorCollector(own.id, 0n);
-    for (const { handshake } of peers)
-      if (handshake?.receiver?.runId === own.runId && !handshake.receiver.isPublished) reports.onReport(handshake);
+    const reports = this.#reports;
+    reports.clearReports();
+    for (const { handshake, requestSerial } of peers)
+      if (handshake?.receiver?.runId === own.runId && !handshake.receiver.isPublished)
+        reports.onReport(handshake, requestSerial);
+    const awaited = reports.reconcile(own, { closed: closedAmong(this.#handshakes.all()) });
+    for (const id of awaited) if (reports.hasReported(id)) this.#handshakes.wantReport(id);
     const floor = reports.reportedFloor(own);
-    if (floor === undefined || reports.awaited(own, { closed: closedAmong(this.#handshakes.all()) }).length > 0) return;
+    if (floor === undefined || awaited.length > 0) return;
     this.#adopt(floor, "the other voters report that this member has never published");
   }
 

@@ -10,7 +10,8 @@
  * - A leader answers a read index request of the copy. The copy answers no heartbeats, so a quorum without it has
  *   confirmed that leader. Leaders that run etcd can do this too.
  * - All other voters have reported their terms and logs since the copy started. Of an even number of voters, half are
- *   enough if the peer ports of the others refuse connections.
+ *   enough if the peer ports of the others refuse connections. The copy requests a report again if it may be outdated
+ *   (`outdated-reports.ts`).
  *
  * The price is availability: m2 and m3 wait for m1, even if the copy was in fact complete.
  *
@@ -21,11 +22,12 @@
  *   would. With `--restored`, no member is excused.
  * - *Lost:* a voter whose machine has started without its data, if the other voters are a quorum.
  */
-import { emptyBytes, equalBytes, type MemberId, noMember } from "@quorate/base";
+import { emptyBytes, equalBytes, type MemberId } from "@quorate/base";
 import { EntryType, type Message, MessageType, newEntry, newMessage } from "@quorate/raft";
 import type { Floor } from "@quorate/datadir";
-import { type Handshake, isEmpty } from "../../peer-rpc/handshake.ts";
+import type { Handshake } from "../../peer-rpc/handshake.ts";
 import { endsBefore } from "../handshake/divergence.ts";
+import { type OrderedReport, remembersPromises, unconfirmedMembers } from "./outdated-reports.ts";
 import { higherFloor, noFloor } from "./vote-floor.ts";
 
 /** What a member knows about the voters that have not reported. */
@@ -41,7 +43,10 @@ export interface AbsentMembers {
 export class FloorCollector {
   readonly #localId: MemberId;
   readonly #readContext: Uint8Array;
-  readonly #reports: Map<MemberId, Handshake> = new Map();
+  readonly #reports: Map<MemberId, OrderedReport> = new Map();
+  /** See `ReportFacts`. */
+  readonly #cutoffs: Map<MemberId, number> = new Map();
+  readonly #refusals: Map<MemberId, number> = new Map();
 
   /** @param nonce distinguishes the read index response for this wait from those for earlier waits. */
   constructor(localId: MemberId, nonce: bigint) {
@@ -65,15 +70,33 @@ export class FloorCollector {
     return isAnswer ? { term, log: { term, index } } : undefined;
   }
 
-  /** Takes a handshake that was written after this member's start. */
-  onReport(handshake: Handshake): void {
-    this.#reports.set(handshake.id, handshake);
+  /** Takes a handshake that was written after this member's start. @param requestSerial see `OrderedReport`. */
+  onReport(handshake: Handshake, requestSerial: number): void {
+    this.#reports.set(handshake.id, { handshake, requestSerial });
   }
 
-  /** Returns the members whose reports are missing or outdated. Empty if there are enough. */
-  awaited(own: Handshake, { closed, excused = new Set(), lost = [] }: AbsentMembers): MemberId[] {
+  /** Forgets the reports, but not the cutoffs that they have shown. */
+  clearReports(): void {
+    this.#reports.clear();
+  }
+
+  get #handshakes(): Handshake[] {
+    return [...this.#reports.values()].map(({ handshake }) => handshake);
+  }
+
+  /**
+   * Notes the cutoffs that the facts show, and returns the members whose reports are missing or outdated.
+   *
+   * @param own a handshake that was written just now.
+   * @returns no member if there are enough reports.
+   */
+  reconcile(own: Handshake, { closed, excused = new Set(), lost = [] }: AbsentMembers): MemberId[] {
+    const met = this.#handshakes.flatMap(({ id, receiver }) => (receiver?.runId === own.runId ? id : []));
+    for (const id of [...met, ...lost]) this.#cutoffs.getOrInsert(id, own.serial);
+    for (const id of closed) this.#refusals.getOrInsert(id, own.serial);
+
     // The copy's own list of voters may be old too.
-    const handshakes = [own, ...this.#reports.values()];
+    const handshakes = [own, ...this.#handshakes];
     const newest = handshakes.reduce((a, b) => (b.applied > a.applied ? b : a));
     const longest = handshakes.reduce((a, b) => (endsBefore(endOf(a), endOf(b)) ? b : a));
     const isJoint = newest.isJoint || longest.isJoint;
@@ -83,23 +106,19 @@ export class FloorCollector {
       const unneeded = [...(hasQuorumWithoutLost ? lost : []), ...(!isJoint && this.#hasHalfOf(voters) ? closed : [])];
       return voters.filter((id) => isMissing(id) && !unneeded.includes(id));
     };
-    return [...new Set([...[newest.voters, longest.laterVoters].flatMap(missingOf), ...this.#unconfirmed(excused)])];
-  }
-
-  /**
-   * A follower can get further entries after its report, which its leader commits with a forgotten acknowledgement. That
-   * leader may have lost its vote, or sit behind a firewall that refuses the copy. It may also crash before its own fsync.
-   * So such a report counts only if the leader reports that it still leads.
-   *
-   * @returns the leaders that have not reported, and the followers of those that no longer lead.
-   */
-  #unconfirmed(excused: ReadonlySet<MemberId>): MemberId[] {
-    return [...this.#reports.values()].flatMap(({ id, lead }) => {
-      if (lead === noMember || lead === this.#localId || excused.has(lead)) return [];
-      const ofLeader = this.#reports.get(lead);
-      if (ofLeader === undefined) return lead;
-      return ofLeader.lead === lead ? [] : id;
+    const lists = [newest.voters, longest.laterVoters];
+    const voters = [...new Set(lists.flat())];
+    const unconfirmed = unconfirmedMembers({
+      localId: this.#localId,
+      reports: this.#reports,
+      cutoffs: this.#cutoffs,
+      refusals: this.#refusals,
+      excused,
+      voters,
+      isChanging: isJoint || lists.some(({ length }) => length < voters.length),
+      floorLogTerm: this.reportedFloor(own)?.log.term ?? 0,
     });
+    return [...new Set([...lists.flatMap(missingOf), ...unconfirmed])];
   }
 
   /**
@@ -111,8 +130,7 @@ export class FloorCollector {
    * with m4, while m3 gets only the removal. m3 and the copy would be a quorum of three voters, and lack the write.
    */
   #hasHalfOf(voters: readonly MemberId[]): boolean {
-    const reports = voters.flatMap((id) => this.#reports.get(id) ?? []);
-    const sure = reports.filter((handshake) => handshake.fence === undefined && !isEmpty(handshake));
+    const sure = this.#handshakes.filter((handshake) => voters.includes(handshake.id) && remembersPromises(handshake));
     return voters.length % 2 === 0 && sure.length >= voters.length / 2;
   }
 
@@ -122,7 +140,7 @@ export class FloorCollector {
 
   /** Returns the floor that the reports give. Undefined while this member knows no voter at all. */
   reportedFloor(own: Handshake): Floor | undefined {
-    const handshakes = [...this.#reports.values()];
+    const handshakes = this.#handshakes;
     if ([own, ...handshakes].every(({ voters }) => voters.length === 0)) return undefined;
     const voters = new Set(
       [own, ...handshakes].flatMap((handshake) => [...handshake.voters, ...handshake.laterVoters]),

@@ -28,7 +28,9 @@ const handshake = (id: MemberId, more: Partial<Handshake> = {}): Handshake =>
     lastTerm: 3,
     reach: at(3, 20),
     voters: [m1, m2, m3],
-    laterVoters: [],
+    laterVoters: more.voters ?? [m1, m2, m3],
+    runId: `run of m${id}`,
+    receiver: { runId: "run of m1" },
     ...more,
   }) as Handshake;
 const knowing = (acknowledged: number): Handshake => handshake(m2, { receiver: { acknowledged } as never });
@@ -37,7 +39,14 @@ const knowing = (acknowledged: number): Handshake => handshake(m2, { receiver: {
 async function started(record: Partial<DiskRecord> = {}, options: object = {}, voters = [m1, m2, m3]) {
   const clock = new VirtualClock();
   await clock.advance(1000);
-  const seen = { lifts: 0, turns: 0, sent: [] as Message[], wanted: [] as MemberId[], failures: [] as unknown[] };
+  const seen = {
+    lifts: 0,
+    turns: 0,
+    sent: [] as Message[],
+    wanted: [] as MemberId[],
+    askedAgain: new Set<MemberId>(),
+    failures: [] as unknown[],
+  };
   const lines: [string, LogFields | undefined][] = [];
   const identity = {
     record: { ...disks, ...record },
@@ -66,14 +75,18 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
     isRunning: true,
     urls: new Map(peers.map(({ id }) => [id, []])),
     all: () => peers,
+    find: (wanted: MemberId) => peers.find(({ id }) => id === wanted),
     urlsOf: () => [],
+    wantReport: (id: MemberId) => seen.askedAgain.add(id),
     want: (id: MemberId) => seen.wanted.push(id),
   };
   const link = {
     send: (messages: Message[]) => seen.sent.push(...messages),
     activeSince: (wanted: MemberId) => peers.find(({ id }) => id === wanted)?.sinceMs,
   };
-  const parts = { link, handshakes, own: { for: () => handshake(m1, { voters }) }, random: new SeededRandom(1) };
+  let serial = 0;
+  const own = { for: () => handshake(m1, { voters, serial: ++serial }) };
+  const parts = { link, handshakes, own, random: new SeededRandom(1) };
   const fence = new OwnFence(context, parts as never, () => (seen.lifts += 1));
   /** Returns the fields of the new lines in the log. */
   const reconcile = async (afterMs = 0) => {
@@ -83,7 +96,12 @@ async function started(record: Partial<DiskRecord> = {}, options: object = {}, v
     await clock.settle();
     return lines.map(([, fields]) => fields);
   };
-  return { fence, clock, context, node, identity, handshakes, members, peers, seen, lines, reconcile };
+  /** Gives the fence the answer to a request that begins now. */
+  const answer = (report: Handshake): void => {
+    Object.assign(handshakes.find(report.id), { requestSerial: ++serial });
+    fence.onReport(report, false, false);
+  };
+  return { answer, fence, clock, context, node, identity, handshakes, members, peers, seen, lines, reconcile };
 }
 
 describe("the vote floor", () => {
@@ -248,13 +266,15 @@ describe("the fence", () => {
   );
 
   test("a copy names the awaited members after one election timeout and every 10 s, until all have reported", async () => {
-    const { fence, identity, reconcile } = await started(copy);
+    const { answer, fence, identity, reconcile } = await started(copy);
     const awaited = async (afterMs: number) =>
       (await reconcile(afterMs)).map((fields) => String(fields?.["awaited"]).match(/m\d/g)?.join());
     expect([await awaited(999), await awaited(1)]).toEqual([[], ["m2,m3"]]);
     fence.onReport(handshake(m2), true, false);
     expect([await awaited(9999), await awaited(1)]).toEqual([[], ["m3"]]);
-    fence.onReport(handshake(m3, { term: 5 }), false, false);
+    answer(handshake(m3, { term: 5 }));
+    expect(await awaited(10_000)).toEqual(["m2"]);
+    answer(handshake(m2));
     await reconcile();
     expect([fence.isUp, identity.record.floor, fence.count]).toEqual([false, floor(5, 3, 20), 1]);
     await reconcile();
@@ -276,11 +296,10 @@ describe("the fence", () => {
     ["one of three has shown that its data is gone", [m3], false],
     ["two of three have shown that their data is gone", [m2, m3], true],
   ])("a copy waits for lost members only if the rest is no quorum: %s", async (_what, lost, staysUp) => {
-    const { fence, peers, reconcile } = await started(copy);
-    for (const peer of peers) {
-      if (lost.includes(peer.id)) Object.assign(peer, { hasStartedEmpty: true });
-      else fence.onReport(handshake(peer.id), true, false);
-    }
+    const { answer, fence, peers, reconcile } = await started(copy);
+    for (const peer of peers) peer.hasStartedEmpty = lost.includes(peer.id);
+    await reconcile();
+    for (const { id } of peers) if (!lost.includes(id)) answer(handshake(id));
     await reconcile();
     expect(fence.isUp).toBe(staysUp);
   });
@@ -292,10 +311,12 @@ describe("the fence", () => {
   ])("a copy with the reports of two of four voters waits unless the fourth has ended: it %s", async (...row) => {
     const [, closedSinceMs, lead, staysUp] = row;
     const voters = [m1, m2, m3, 4n];
-    const { fence, peers, reconcile } = await started(copy, {}, voters);
+    const { answer, fence, peers, reconcile } = await started(copy, {}, voters);
     peers.push({ id: 4n, closedSinceMs });
-    for (const id of [m2, m3]) fence.onReport(handshake(id, { voters, lead }), true, false);
-    await reconcile();
+    for (let round = 0; round < 2; round++) {
+      for (const id of [m2, m3]) answer(handshake(id, { voters, lead }));
+      await reconcile();
+    }
     expect(fence.isUp).toBe(staysUp);
   });
 
@@ -303,22 +324,53 @@ describe("the fence", () => {
     ["still leads", m3, false],
     ["no longer leads", 0n, true],
   ])("a copy needs a newer report of a follower only if its leader has ended: it %s", async (_what, lead, staysUp) => {
-    const { fence, reconcile } = await started(copy);
-    fence.onReport(handshake(m2, { lead: m3 }), true, false);
-    fence.onReport(handshake(m3, { lead }), true, false);
+    const { answer, fence, reconcile, seen } = await started(copy);
+    answer(handshake(m2, { lead: m3 }));
+    await reconcile();
+    answer(handshake(m3, { lead }));
+    await reconcile();
+    expect([fence.isUp, [...seen.askedAgain]]).toEqual([staysUp, staysUp ? [m2] : []]);
+    // A report that comes unasked may have been written at any time.
+    fence.onReport(handshake(m2, { lead: m3 }), false, false);
     await reconcile();
     expect(fence.isUp).toBe(staysUp);
-    fence.onReport(handshake(m2), false, false);
+    answer(handshake(m2, { lead: m3 }));
+    await reconcile();
+    expect(fence.isUp).toBe(false);
+  });
+
+  test("a copy waits for a leader that has answered without accepting its process", async () => {
+    const { answer, fence, reconcile } = await started(copy);
+    answer(handshake(m2, { lead: m3 }));
+    answer(handshake(m3, { lead: m3, receiver: { runId: "another run" } as never }));
+    await reconcile();
+    expect(fence.isUp).toBe(true);
+    answer(handshake(m3, { lead: m3 }));
+    await reconcile();
+    expect(fence.isUp).toBe(false);
+  });
+
+  test("a copy does not wait for a dead voter that has reported while the other one was down", async () => {
+    const { answer, fence, peers, reconcile } = await started(copy);
+    Object.assign(peers[1], { closedSinceMs: 1000 });
+    await reconcile();
+    answer(handshake(m2));
+    await reconcile();
+    expect(fence.isUp).toBe(true);
+    Object.assign(peers[1], { closedSinceMs: undefined });
+    answer(handshake(m3));
     await reconcile();
     expect(fence.isUp).toBe(false);
   });
 
   test("a copy waits for a removed leader as long as a voter follows it", async () => {
-    const { fence, reconcile } = await started(copy);
-    for (const id of [m2, m3]) fence.onReport(handshake(id, { lead: id === m2 ? 4n : 0n }), true, false);
-    await reconcile();
+    const { answer, fence, reconcile } = await started(copy);
+    for (let round = 0; round < 2; round++) {
+      for (const id of [m2, m3]) answer(handshake(id, { lead: id === m2 ? 4n : 0n }));
+      await reconcile();
+    }
     expect(fence.isUp).toBe(true);
-    fence.onReport(handshake(m2), false, false);
+    answer(handshake(m2));
     await reconcile();
     expect(fence.isUp).toBe(false);
   });

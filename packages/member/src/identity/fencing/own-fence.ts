@@ -187,7 +187,8 @@ export class OwnFence {
       this.#onOutdated(why, handshake.id);
     }
     const state = this.#state;
-    if (state.kind === "waiting") state.wait.onReport(handshake);
+    if (state.kind === "waiting")
+      state.wait.onReport(handshake, this.#handshakes.find(handshake.id)?.requestSerial ?? 0);
     if (!isFirst || this.#hadLeader || (isFirstRun && state.kind !== "waiting")) return;
     // A learner cannot be elected, so its entries would block the election that the operator has asked for.
     if (options.trustCopy === true && !handshake.voters.includes(handshake.id)) return;
@@ -215,7 +216,7 @@ export class OwnFence {
     const copy = this.#state.wait;
     const own = this.#own.for();
     const absent = { closed: closedAmong(this.#handshakes.all()), excused: this.#excused(), lost: this.#lost() };
-    const awaited = [...new Set([...copy.awaited(own, absent), ...this.#awaitedByOnlyVoter(own, copy)])];
+    const awaited = [...new Set([...copy.reconcile(own, absent), ...this.#awaitedByOnlyVoter(own, copy)])];
     const floor = copy.reportedFloor(own);
     if (awaited.length === 0 && floor !== undefined) {
       // The copy does not list members that have joined since it was made, so it waits for their calls.
@@ -223,6 +224,7 @@ export class OwnFence {
       if (!isListening) this.#succeed(floor, "the other voters have reported their logs");
       return;
     }
+    for (const id of awaited) if (copy.hasReported(id)) this.#handshakes.wantReport(id);
     if (clock.nowMs() < this.#warnFromMs || !this.#logThrottle.passes("fenced")) return;
     logger.log("warn", "this member is fenced, and waits for other members", {
       reason: this.current?.reason,

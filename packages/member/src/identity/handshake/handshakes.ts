@@ -145,6 +145,24 @@ export class Handshakes {
       .catch((error: unknown) => this.#context.fail(error));
   }
 
+  /**
+   * Requests a new report of a member that has sent one, in the background. That member may have moved since this
+   * directory was copied, so the request also goes to the URLs in its handshake.
+   */
+  wantReport(id: MemberId): void {
+    this.want(id);
+    const peer = this.#get(id);
+    const urls = peer.handshake?.peerUrls ?? [];
+    const hasMoved = urls.some((url) => !this.urlsOf(id).includes(url));
+    if (!this.isRunning || !hasMoved || peer.isAskedAtNewUrls || ++peer.wants > asksPerTickMax) return;
+    peer.isAskedAtNewUrls = true;
+    this.exchangeHandshakes(urls, undefined, id)
+      .then(() => {
+        peer.isAskedAtNewUrls = false;
+      })
+      .catch((error: unknown) => this.#context.fail(error));
+  }
+
   /** Exchanges handshakes with member `id`. If another member now runs at its URLs, returns that member's handshake. */
   async call(id: MemberId, rpcOptions?: RpcOptions): Promise<HandshakeResult> {
     const peer = this.#get(id);
@@ -204,7 +222,7 @@ export class Handshakes {
     const result = await rpc.call(urls, "handshake", own, rpcOptions);
     if (result.kind !== "answer") return result;
     const { handshake } = result.value;
-    this.#take(handshake, askedMs);
+    this.#take(handshake, { askedMs, serial: own.serial });
     return { kind: "handshake", handshake };
   }
 
@@ -225,8 +243,10 @@ export class Handshakes {
       peer.conflict = conflictOf(this.#own.for(peer), leads ? { ...handshake, lead: handshake.id } : handshake);
   }
 
-  #take(handshake: Handshake, askedMs: number | undefined): void {
+  /** @param request the request of this member that the handshake answers. */
+  #take(handshake: Handshake, request: { readonly askedMs: number; readonly serial: number } | undefined): void {
     const { clock, localId, node } = this.#context;
+    const askedMs = request?.askedMs;
     if (!this.isRunning || handshake.receiver === undefined) return;
     if (handshake.id === localId || handshake.receiver.id !== localId)
       return this.#listener.onStrayHandshake(handshake);
@@ -249,6 +269,7 @@ export class Handshakes {
     const newest =
       peer.handshake !== undefined && peer.handshake.serial > handshake.serial ? peer.handshake : handshake;
     peer.handshake = newest;
+    peer.requestSerial = Math.max(peer.requestSerial, request?.serial ?? 0);
     peer.outdated = undefined;
     peer.runsEtcd = false;
     peer.hasStartedEmpty = false;

@@ -26,6 +26,10 @@ export class PeerState {
   wasTried = false;
   /** Whether it has sent a handshake that it wrote after this member's start. */
   hasReported = false;
+  /** The serial of this member's newest handshake that the peer has answered, or 0. `handshake` is not older. */
+  requestSerial = 0;
+  /** Whether a request is running at the URLs in its handshake, which differ from the stored ones. */
+  isAskedAtNewUrls = false;
   /** The last term in which the gate has accepted the peer as the leader. */
   followedTerm: Term = 0;
   /** See `ViewOfReceiver`. */
