@@ -61,6 +61,7 @@ export const scopes: readonly NamedScope[] = [
     voters: 4,
     plans: [["remove m4"]],
     loser: 2,
+    asksOnce: true,
     candidates: [3],
     proposers: [1],
   },

@@ -219,7 +219,7 @@ export class ExploredMember {
 
   #restart(disk: StoredState, record: DiskRecord | undefined, scope: Scope): void {
     this.host = new RaftHost(this.host.raw.id, disk, scope.preVote === true);
-    this.returned = record === undefined ? undefined : new ReturnedDisk(this.host, record);
+    this.returned = record === undefined ? undefined : new ReturnedDisk(this.host, record, scope.asksOnce === true);
   }
 }
 

@@ -115,11 +115,14 @@ export class ReturnedDisk {
   readonly #peers: MemberId[] = [];
   readonly #host: RaftHost;
   readonly #fence: OwnFence;
+  readonly #asksOnce: boolean;
   #sent: Message[] = [];
   /** The serial of the request whose answer the fence is taking, or 0. */
   #requestSerial = 0;
 
-  constructor(host: RaftHost, record: DiskRecord) {
+  /** @param asksOnce see `Scope`. */
+  constructor(host: RaftHost, record: DiskRecord, asksOnce: boolean) {
+    this.#asksOnce = asksOnce;
     this.record = record;
     this.#host = host;
     const context = {
@@ -154,16 +157,16 @@ export class ReturnedDisk {
     return this.#peers.includes(id);
   }
 
-  /** Tells whether the process may call a peer. A copy that waits can get any number of reports. */
+  /** Tells whether the process may call a peer. A copy that waits can ask any number of times. */
   calls(id: MemberId): boolean {
-    return !this.talksTo(id) || this.isFenced;
+    return !this.talksTo(id) || (this.isFenced && !this.#asksOnce);
   }
 
-  /** Takes the answer to a call that has just begun. */
+  /** Takes the answer to a call. That call has just begun, unless all calls began at the start. */
   onHandshake(handshake: Handshake): void {
     if (!this.calls(handshake.id) || conflictOf(this.for(), handshake) !== undefined) return;
     const isFirst = !this.talksTo(handshake.id);
-    this.#requestSerial = this.#serial + 1;
+    this.#requestSerial = this.#asksOnce ? 0 : this.#serial + 1;
     if (isFirst) this.#peers.push(handshake.id);
     this.#peers.sort(compareIds);
     this.#fence.onReport(handshake, isFirst, false);
@@ -181,7 +184,7 @@ export class ReturnedDisk {
 
   /** The fence only compares a request with the first report of a peer. So serials rise only then, and stay finite. */
   get #serial(): number {
-    return 2 * this.#peers.length;
+    return this.#asksOnce ? 0 : 2 * this.#peers.length;
   }
 
   for(): Handshake {

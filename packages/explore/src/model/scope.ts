@@ -28,6 +28,8 @@ export interface Scope {
   readonly loss?: DiskLoss;
   /** The number of the only member that may do so. By default, any member may. */
   readonly loser?: number;
+  /** That member calls all peers at its start, and gets at most one report of each. By default, it can ask again. */
+  readonly asksOnce?: boolean;
   /** That member takes part in Raft at once, as a member of etcd does. */
   readonly lacksFencing?: boolean;
 }
