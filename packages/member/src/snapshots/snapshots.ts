@@ -34,6 +34,9 @@ const saveRetryMs = 10_000;
 /** A busy leader sends one chunk in a turn. A receiver refuses a larger frame. */
 const sendChunkBytes = 1024 * 1024;
 
+/** A start reads all entries after the last snapshot. So much of them is enough for a new one, however large the memory is. */
+const unsavedBytesMax = 128 * 1024 * 1024;
+
 /** A log of this size is also compacted between two snapshots, in steps of this number of entries. */
 const trimming = { bytesMin: 16 * 1024 * 1024, entriesMin: 250 } as const;
 
@@ -201,9 +204,9 @@ export class Snapshots {
     return this.#context.node.logBytes > 2 * this.#context.options.memory.log;
   }
 
-  /** Ten thousand large entries would exhaust the memory, also at the next start. */
+  /** Ten thousand large entries would exhaust the memory, and delay the next start. */
   #hasLargeEntries(): boolean {
-    return this.#context.node.logBytes - this.#lastLogBytes > this.#logBytesMax / 2;
+    return this.#context.node.logBytes - this.#lastLogBytes > Math.min(this.#logBytesMax / 2, unsavedBytesMax);
   }
 
   /**
@@ -362,12 +365,16 @@ export class Snapshots {
     return this.#received.take(index);
   }
 
-  /** Looks at the disk once for each segment. Between two ordinary purges, the WAL could outgrow the reserve. */
-  #watchReserve(): void {
+  /**
+   * Purges, and looks at the disk, once for each segment. Between two ordinary purges, the WAL could outgrow the reserve, and
+   * a start checks all its segments.
+   */
+  #watchGrowth(): void {
     const { options, storage } = this.#context;
     const bytes = storage.wal.bytesBefore(storage.wal.lastIndex + 1);
     if (bytes - this.#lookedAtBytes < (options.walSegmentBytes ?? segmentBytesDefault)) return;
     this.#lookedAtBytes = bytes;
+    this.#nextPurgeMs = 0;
     this.#mustShortenWal = storage.wal.freeBytes < diskReserveBytes;
   }
 
@@ -377,7 +384,7 @@ export class Snapshots {
     // Another snapshot was being saved when the joint entry was applied.
     if (this.hasJointEntries && this.#context.node.pendingSnapshotIndex === 0 && !this.#applier.isInEntry)
       this.onApplied(this.#applier.applied);
-    this.#watchReserve();
+    this.#watchGrowth();
     if (this.catchUps.onTick()) this.#nextPurgeMs = 0;
     if (this.#purging !== undefined || clock.nowMs() < this.#nextPurgeMs) return;
     this.#nextPurgeMs = clock.nowMs() + purgeIntervalMs;
