@@ -4,7 +4,7 @@ import type { Auth } from "@quorate/client";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
 import type { OptionRow } from "../option.ts";
-import { type AuthOutput, statusOutput } from "../print/auth.ts";
+import { type AuthOutput, authPrintout, statusOutput } from "../print/auth.ts";
 import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context, ContextWith } from "./context.ts";
@@ -32,13 +32,13 @@ export function authCommand<const Rows extends readonly OptionRow[] = []>(comman
     help: command.help,
     options: command.options ?? ([] as readonly OptionRow[] as Rows),
     async run(c) {
-      const printer = c.printer();
+      const print = c.printer();
       if (c.args.length < min || c.args.length > max) throw new CommandError(Exit.badArgs, otherwise);
       const [first = "", second = ""] = c.args;
       if (hasOtherBytes(first)) throw new CommandError(Exit.badArgs, "a name must be valid UTF-8");
       const request = await command.prepare(c, first, second);
       const output = await c.ask(request((await c.client()).auth));
-      if (output !== undefined) printer.auth(output);
+      if (output !== undefined) print(authPrintout(output));
       return Exit.success;
     },
   });

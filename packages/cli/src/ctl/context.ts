@@ -10,8 +10,7 @@ import {
   type User,
 } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
-import { makePrinter } from "../print/forms.ts";
-import type { Printer } from "../print/printer.ts";
+import { makePrinter, type Printer } from "../print/printer.ts";
 import type { WithOptions } from "../tool.ts";
 import { adaptAdvice } from "./advice.ts";
 import { openTls, readUser, tlsFileFlags, type FlagPrefix } from "./credentials.ts";

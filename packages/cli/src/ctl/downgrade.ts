@@ -1,6 +1,7 @@
 /** The commands `downgrade validate`, `downgrade enable` and `downgrade cancel`. */
 import { DowngradeAction } from "@quorate/api";
 import { CommandError, Exit } from "../io.ts";
+import { downgradePrintout } from "../print/cluster-printouts.ts";
 import type { CtlCommand } from "./command.ts";
 
 type Action = "validate" | "enable" | "cancel";
@@ -13,11 +14,11 @@ function command(action: Action, number: number, help: string): CtlCommand {
     help,
     options: [],
     async run(c) {
-      const printer = c.printer();
+      const print = c.printer();
       const [target = "", ...rest] = c.args;
       if (hasTarget && target === "") throw new CommandError(Exit.badArgs, "TARGET_VERSION not provided");
       if (hasTarget && rest.length > 0) throw new CommandError(Exit.badArgs, "too many arguments");
-      printer.downgrade(action, await c.ask((await c.client()).downgrade(number, hasTarget ? target : "")));
+      print(downgradePrintout(action, await c.ask((await c.client()).downgrade(number, hasTarget ? target : ""))));
       return Exit.success;
     },
   };

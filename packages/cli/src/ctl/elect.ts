@@ -3,6 +3,7 @@ import { AbortError } from "@quorate/base";
 import { Election, observeLeaders } from "@quorate/client";
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
+import { rangePrintout } from "../print/kv-printouts.ts";
 import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
@@ -28,13 +29,13 @@ function namesAndCommand(
 
 /** Prints each leader and each value that it proclaims, until interrupted. */
 async function observe(c: Context, name: string): Promise<number> {
-  const printer = c.printer();
+  const print = c.printer();
   const client = await c.lastingClient();
   const interrupted = new AbortController();
   const restore = c.io.onInterrupt(() => interrupted.abort());
   try {
     for await (const { header, kv } of observeLeaders(client, name, { signal: interrupted.signal })) {
-      printer.get({ ...newRangeResponse(), header, kvs: [encodeKeyValue(kv)] });
+      print(rangePrintout({ ...newRangeResponse(), header, kvs: [encodeKeyValue(kv)] }));
     }
     return Exit.success;
   } catch (error) {

@@ -3,7 +3,8 @@ import { durationText, errorText, noMember } from "@quorate/base";
 import { KvError } from "@quorate/api";
 import { ClientError, type Client } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
-import type { EndpointHash, EndpointStatus, EndpointHealth } from "../print/printer.ts";
+import { hashPrintout, healthPrintout, moveLeaderPrintout, statusPrintout } from "../print/cluster-printouts.ts";
+import type { EndpointHash, EndpointStatus, EndpointHealth } from "../print/rows.ts";
 import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import { callText, type Context, type ContextWith } from "./context.ts";
@@ -77,13 +78,13 @@ const health: CtlCommand = defineCommand({
   help: "Checks the health of endpoints with a linearizable read",
   options: [clusterOption],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const endpoints = await selectedEndpoints(c);
     const answers: Awaited<ReturnType<typeof healthOf>>[] = [];
     // Prints the endpoints in the order in which they answered.
     await Promise.all(endpoints.map(async (endpoint) => answers.push(await healthOf(c, endpoint))));
     const list = answers.map(([one]) => one);
-    printer.health(list);
+    print(healthPrintout(list));
     for (const [, explanation] of answers) c.explain(explanation);
     if (list.some((h) => h.error !== "")) throw new CommandError(Exit.error, "unhealthy cluster");
     return Exit.success;
@@ -96,7 +97,7 @@ const status: CtlCommand = defineCommand({
   help: "Prints the status of endpoints",
   options: [clusterOption],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const list: EndpointStatus[] = [];
     let failed = false;
     for (const endpoint of await selectedEndpoints(c)) {
@@ -109,7 +110,7 @@ const status: CtlCommand = defineCommand({
         c.explain(error.explanation);
       }
     }
-    printer.status(list);
+    print(statusPrintout(list));
     return failed ? Exit.error : Exit.success;
   },
 });
@@ -120,7 +121,7 @@ const hashkv: CtlCommand = defineCommand({
   help: "Prints the hash of the data of each endpoint",
   options: [clusterOption, ["rev", "int", "0", "Last revision to include; 0 means all"]],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const list: EndpointHash[] = [];
     let last = "";
     for (const endpoint of await selectedEndpoints(c)) {
@@ -135,7 +136,7 @@ const hashkv: CtlCommand = defineCommand({
         c.explain(error.explanation);
       }
     }
-    printer.hash(list);
+    print(hashPrintout(list));
     if (last !== "") throw new CommandError(Exit.error, last);
     return Exit.success;
   },
@@ -147,7 +148,7 @@ const moveLeader: CtlCommand = {
   help: "Transfers leadership to another member",
   options: [],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     if (c.args.length !== 1) throw new CommandError(Exit.badArgs, "move-leader command needs 1 argument");
     const target = await findMemberId(c, c.args[0] as string);
     let last = noMember;
@@ -156,14 +157,14 @@ const moveLeader: CtlCommand = {
       const { header, leader } = await c.ask(client.status());
       last = header?.memberId ?? noMember;
       if (header?.memberId !== leader) continue;
-      printer.moveLeader(leader, target, await c.ask(client.moveLeader(target)));
+      print(moveLeaderPrintout(leader, target, await c.ask(client.moveLeader(target))));
       return Exit.success;
     }
     const message = `no leader endpoint given at [${c.endpoints.join(" ")}]`;
     try {
       // A follower refuses this, and says where the leader is, or which members are missing.
       const client = await c.client(c.endpoints.slice(-1));
-      printer.moveLeader(last, target, await client.moveLeader(target));
+      print(moveLeaderPrintout(last, target, await client.moveLeader(target)));
       return Exit.success;
     } catch (error) {
       if (!isCallFailure(error)) throw error;

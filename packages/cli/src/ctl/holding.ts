@@ -4,6 +4,7 @@ import { AbortError, utf8Encode } from "@quorate/base";
 import { Session, SessionLostError, type WaitOptions } from "@quorate/client";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { goQuote } from "../print/go-text.ts";
+import { rangePrintout } from "../print/kv-printouts.ts";
 import { type Context, toCommandError } from "./context.ts";
 
 /** A lock or a leadership. */
@@ -76,7 +77,7 @@ function toEnd(error: unknown, lost: string): CommandError {
 
 /** Waits for the lock, then prints its key or runs the command. Releases the lock before it returns. */
 export async function hold(c: Context, options: HoldingOptions): Promise<number> {
-  const printer = c.printer();
+  const print = c.printer();
   const client = await c.lastingClient();
   const interrupted = new AbortController();
   const terminated = new AbortController();
@@ -95,7 +96,7 @@ export async function hold(c: Context, options: HoldingOptions): Promise<number>
       const signals = { lost, terminated: terminated.signal };
       return await runWhileHeld(options, { key: holding.key, revision: header?.revision ?? 0 }, c.io, signals);
     }
-    printer.get(await client.range({ key: utf8Encode(holding.key) }, { signal: interrupted.signal }));
+    print(rangePrintout(await client.range({ key: utf8Encode(holding.key) }, { signal: interrupted.signal })));
     await fired(AbortSignal.any([interrupted.signal, lost]));
     if (interrupted.signal.aborted) return Exit.success;
     throw lost.reason;

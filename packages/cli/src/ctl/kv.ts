@@ -6,6 +6,7 @@ import type { CtlCommand } from "./command.ts";
 import { delOptions, delRequest, getOptions, getRequest, putOptions, putRequest } from "./kv-requests.ts";
 import { longCall } from "./long-call.ts";
 import { parseDecimal } from "../numbers.ts";
+import { deletePrintout, putPrintout, rangePrintout } from "../print/kv-printouts.ts";
 import { defineCommand } from "../tool.ts";
 
 const delPauseMs = 2000;
@@ -16,9 +17,9 @@ const put: CtlCommand = defineCommand({
   help: "Sets the value of a key",
   options: putOptions,
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const request = await putRequest(c.args, c.options, () => c.io.readAll());
-    printer.put(await c.ask((await c.client()).put(request)));
+    print(putPrintout(await c.ask((await c.client()).put(request))));
     return Exit.success;
   },
 });
@@ -37,7 +38,7 @@ const get: CtlCommand = defineCommand({
   options: [...getOptions, ["stream", "bool", "false", "Receive the keys in parts; needs Quorate or etcd 3.7"]],
   async run(c) {
     const valueOnly = c.options.printValueOnly;
-    const printer = c.printer(valueOnly);
+    const print = c.printer(valueOnly);
     const client = await c.client();
     const request = getRequest(c.args, c.options);
     const response = await c.ask(c.options.stream ? joinParts(client.rangeStream(request)) : client.range(request));
@@ -48,7 +49,7 @@ const get: CtlCommand = defineCommand({
     if (valueOnly && form !== "simple") {
       throw new CommandError(Exit.badArgs, "print-value-only is only for `--write-out=simple`");
     }
-    printer.get(response);
+    print(rangePrintout(response));
     return Exit.success;
   },
 });
@@ -76,15 +77,15 @@ const del: CtlCommand = defineCommand({
   help: "Deletes a key or the range of keys [key, range_end)",
   options: [...delOptions, ["dry-run", "bool", "false", "Only show what would be deleted"]],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const request = delRequest(c.args, c.options);
     if (c.options.dryRun) {
-      printer.del(await c.ask((await import("../keys/deletion.ts")).dryRunOfDeletion(c, request)));
+      print(deletePrintout(await c.ask((await import("../keys/deletion.ts")).dryRunOfDeletion(c, request))));
       return Exit.success;
     }
     await warnOfRange(c.args, c.options, c.io);
     const response = await c.ask((await c.client()).deleteRange(request));
-    printer.del(response);
+    print(deletePrintout(response));
     if (c.io.isTerminal && response.deleted > 1 && response.header !== undefined)
       (await import("../keys/deletion.ts")).printUndoOfDeletion(c, response.header.revision);
     return Exit.success;

@@ -6,6 +6,13 @@ import { goQuote } from "../print/go-text.ts";
 import type { CtlCommand } from "./command.ts";
 import { type Context, toCommandError } from "./context.ts";
 import { parseDecimal, parseHexLease } from "../numbers.ts";
+import {
+  grantPrintout,
+  keepAlivePrintout,
+  leasesPrintout,
+  revokePrintout,
+  timeToLivePrintout,
+} from "../print/lease-printouts.ts";
 import { defineCommand } from "../tool.ts";
 
 function badArgs(message: string): CommandError {
@@ -49,8 +56,8 @@ const grant: CtlCommand = {
     if (text === undefined || c.args.length !== 1) throw badArgs("lease grant command needs TTL argument");
     const ttl = parseDecimal(text);
     if (typeof ttl !== "number") throw badArgs(`bad TTL (strconv.ParseInt: parsing ${goQuote(text)}: ${ttl.why})`);
-    const printer = c.printer();
-    printer.leaseGrant(await ask(c, "failed to grant lease", (await c.client()).leaseGrant(ttl)));
+    const print = c.printer();
+    print(grantPrintout(await ask(c, "failed to grant lease", (await c.client()).leaseGrant(ttl))));
     return Exit.success;
   },
 };
@@ -62,8 +69,8 @@ const revoke: CtlCommand = {
   options: [],
   async run(c) {
     const id = leaseArgument(c, "lease revoke command needs 1 argument");
-    const printer = c.printer();
-    printer.leaseRevoke(id, await ask(c, "failed to revoke lease", (await c.client()).leaseRevoke(id)));
+    const print = c.printer();
+    print(revokePrintout(id, await ask(c, "failed to revoke lease", (await c.client()).leaseRevoke(id))));
     return Exit.success;
   },
 };
@@ -75,9 +82,9 @@ const timeToLive: CtlCommand = defineCommand({
   options: [["keys", "bool", "false", "Print the keys of the lease"]],
   async run(c) {
     const id = leaseArgument(c, "lease timetolive command needs lease ID as argument");
-    const printer = c.printer();
+    const print = c.printer();
     const withKeys = c.options.keys;
-    printer.leaseTimeToLive(await askConnected((await c.client()).leaseTimeToLive(id, withKeys)), withKeys);
+    print(timeToLivePrintout(await askConnected((await c.client()).leaseTimeToLive(id, withKeys)), withKeys));
     return Exit.success;
   },
 });
@@ -88,8 +95,8 @@ const list: CtlCommand = {
   help: "Lists all leases",
   options: [],
   async run(c) {
-    const printer = c.printer();
-    printer.leases(await askConnected((await c.client()).leases()));
+    const print = c.printer();
+    print(leasesPrintout(await askConnected((await c.client()).leases())));
     return Exit.success;
   },
 };
@@ -101,17 +108,17 @@ const keepAlive: CtlCommand = defineCommand({
   options: [["once", "bool", "false", "Renew the lease only once"]],
   async run(c) {
     const id = leaseArgument(c, "lease keep-alive command needs lease ID as argument");
-    const printer = c.printer();
+    const print = c.printer();
     const client = await c.lastingClient();
     if (c.options.once) {
-      printer.leaseKeepAlive(await askConnected(client.leaseKeepAliveOnce(id)));
+      print(keepAlivePrintout(await askConnected(client.leaseKeepAliveOnce(id))));
       return Exit.success;
     }
     const onFailed: KeepAliveOptions["onFailed"] = ({ reason, explanation }) => {
       if (reason === "NO_QUORUM") c.explain(explanation);
     };
     try {
-      for await (const answer of client.leaseKeepAlive(id, { onFailed })) printer.leaseKeepAlive(answer);
+      for await (const answer of client.leaseKeepAlive(id, { onFailed })) print(keepAlivePrintout(answer));
     } catch (error) {
       throw toCommandError(error, Exit.badConnection);
     }

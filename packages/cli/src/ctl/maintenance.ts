@@ -2,6 +2,7 @@
 import { durationText } from "@quorate/base";
 import { AlarmAction, type AlarmResponse, newAlarmResponse } from "@quorate/api";
 import { CommandError, Exit } from "../io.ts";
+import { alarmPrintout } from "../print/cluster-printouts.ts";
 import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context } from "./context.ts";
@@ -18,9 +19,9 @@ const alarmList: CtlCommand = {
   help: "Lists all alarms",
   options: [],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     expectNoArguments(c, "alarm list");
-    printer.alarm(await c.ask((await c.client()).alarm({ action: AlarmAction.GET })));
+    print(alarmPrintout(await c.ask((await c.client()).alarm({ action: AlarmAction.GET }))));
     return Exit.success;
   },
 };
@@ -43,9 +44,9 @@ const alarmDisarm: CtlCommand = {
   help: "Disarms all alarms; free space with compact and defrag first, or NOSPACE returns",
   options: [],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     expectNoArguments(c, "alarm disarm");
-    printer.alarm(await disarmAll(c));
+    print(alarmPrintout(await disarmAll(c)));
     return Exit.success;
   },
 };

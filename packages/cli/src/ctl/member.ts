@@ -10,6 +10,7 @@ import {
 import { type MemberId, settingItems, toMemberId } from "@quorate/base";
 import { CommandError, Exit } from "../io.ts";
 import { assignment } from "../print/assignment.ts";
+import { memberChangePrintout, memberListPrintout } from "../print/cluster-printouts.ts";
 import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import type { Context, ContextWith } from "./context.ts";
@@ -58,7 +59,7 @@ const add: CtlCommand = defineCommand({
   help: "Adds a member to the cluster",
   options: [peerUrls, ["learner", "bool", "false", "Add it as a learner, which has no vote until it is promoted"]],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const name = c.args[0];
     if (name === undefined) throw badArgs("member name not provided");
     if (c.args.length > 1) {
@@ -67,7 +68,7 @@ const add: CtlCommand = defineCommand({
     }
     const response = await c.ask((await c.client()).memberAdd(peerUrlsOf(c), c.options.learner));
     const id = response.member?.id ?? toMemberId(0n);
-    printer.memberChange({ kind: "add", id, response, encoded: encodeMemberAddResponse(response) });
+    print(memberChangePrintout({ kind: "add", id, response, encoded: encodeMemberAddResponse(response) }));
     if (c.options.writeOut === "simple") {
       c.io.out(environment(name, peerUrlsOf(c).join(","), response));
     }
@@ -81,11 +82,11 @@ const remove: CtlCommand = {
   help: "Removes a member from the cluster",
   options: [],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const id = await memberArgument(c);
     const before = await membersBeforeRemoval(c);
     const response = await c.ask((await c.client()).memberRemove(id));
-    printer.memberChange({ kind: "remove", id, response, encoded: encodeMemberRemoveResponse(response) });
+    print(memberChangePrintout({ kind: "remove", id, response, encoded: encodeMemberRemoveResponse(response) }));
     c.io.err(removalWarnings(before, c.options.given("cluster-key")));
     return Exit.success;
   },
@@ -97,10 +98,10 @@ const update: CtlCommand = defineCommand({
   help: "Updates the peer URLs of a member",
   options: [peerUrls],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const id = await memberArgument(c);
     const response = await c.ask((await c.client()).memberUpdate(id, peerUrlsOf(c)));
-    printer.memberChange({ kind: "update", id, response, encoded: encodeMemberUpdateResponse(response) });
+    print(memberChangePrintout({ kind: "update", id, response, encoded: encodeMemberUpdateResponse(response) }));
     return Exit.success;
   },
 });
@@ -111,10 +112,10 @@ const promote: CtlCommand = {
   help: "Promotes a learner to a voting member",
   options: [],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const id = await memberArgument(c);
     const response = await c.ask((await c.client()).memberPromote(id));
-    printer.memberChange({ kind: "promote", id, response, encoded: encodeMemberPromoteResponse(response) });
+    print(memberChangePrintout({ kind: "promote", id, response, encoded: encodeMemberPromoteResponse(response) }));
     return Exit.success;
   },
 };
@@ -125,10 +126,10 @@ const list: CtlCommand = defineCommand({
   help: "Lists all members: ID, status, name, peer URLs, client URLs, is learner",
   options: [["consistency", "string", "l", "l for linearizable, s for serializable (may be outdated)"]],
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     const linearizable = !parseIsSerializable(c.options.consistency);
     const response = await c.ask((await c.client()).memberList(linearizable));
-    printer.memberList(response, encodeMemberListResponse(response));
+    print(memberListPrintout(response, encodeMemberListResponse(response)));
     return Exit.success;
   },
 });

@@ -1,5 +1,6 @@
 import type { Compare, RequestOp } from "@quorate/api";
 import { CommandError, Exit } from "../io.ts";
+import { txnPrintout } from "../print/kv-printouts.ts";
 import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
 import type { ContextWith } from "./context.ts";
@@ -29,7 +30,7 @@ const txn: CtlCommand = defineCommand({
   help: "Reads comparisons and operations from stdin and runs them as one transaction",
   options: txnOptions,
   async run(c) {
-    const printer = c.printer();
+    const print = c.printer();
     if (c.args.length !== 0) throw new CommandError(Exit.badArgs, "txn command does not accept argument");
     const operation = (line: string): Promise<Partial<RequestOp>> => parseOperation(line, c.io);
     const compare = await section(c, "compares:", parseCompare);
@@ -40,7 +41,7 @@ const txn: CtlCommand = defineCommand({
       success: success as RequestOp[],
       failure: failure as RequestOp[],
     };
-    printer.txn(await c.ask((await c.client()).txn(request)));
+    print(txnPrintout(await c.ask((await c.client()).txn(request))));
     return Exit.success;
   },
 });

@@ -2,7 +2,7 @@
 import { hasOtherBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
 import { warnOfStrayCharacters } from "../pflag.ts";
-import { changeOutput, roleOutput, userOutput, usersOutput } from "../print/auth.ts";
+import { authPrintout, changeOutput, roleOutput, userOutput, usersOutput } from "../print/auth.ts";
 import { authCommand } from "./auth.ts";
 import type { CtlCommand } from "./command.ts";
 import type { ContextWith } from "./context.ts";
@@ -78,7 +78,7 @@ export const userCommands: readonly CtlCommand[] = [
       c.io.out(`User: ${name}\n`);
       for (const role of user.roles) {
         c.io.out("\n");
-        c.printer().auth(roleOutput(role, await auth.roleGet(role)));
+        c.printer()(authPrintout(roleOutput(role, await auth.roleGet(role))));
       }
       return undefined;
     },

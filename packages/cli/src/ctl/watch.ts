@@ -5,6 +5,7 @@ import { type Client, ClientError, CompactedError, type WatchBatch, type WatchRe
 import { CommandError, Exit } from "../io.ts";
 import type { Options } from "../pflag.ts";
 import { goQuote } from "../print/go-text.ts";
+import { watchPrintout } from "../print/kv-printouts.ts";
 import type { Printer } from "../print/printer.ts";
 import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
@@ -28,13 +29,13 @@ async function runFor({ header, events }: WatchBatch, command: readonly string[]
 }
 
 /** Prints why a watch ended. As in etcd, the text for a refused user contains the gRPC status. */
-function reportEnd(error: KvError | ClientError, printer: Printer, c: Context): void {
+function reportEnd(error: KvError | ClientError, print: Printer, c: Context): void {
   const isRefusedUser = error instanceof KvError && [permissionDenied, unauthenticated].includes(error.status);
   const text = isRefusedUser ? callText(new ClientError(error.status, error.message, "")) : error.message;
   c.io.err(`watch was canceled (${text})\n`);
   const compacted = error instanceof CompactedError ? error : undefined;
   const header = compacted === undefined ? undefined : (compacted.header ?? newResponseHeader());
-  printer.watch({ header, events: [], compactRevision: compacted?.compactRevision ?? 0, canceled: true });
+  print(watchPrintout({ header, events: [], compactRevision: compacted?.compactRevision ?? 0, canceled: true }));
 }
 
 /** Returns the explanation of an error. After a compaction, it adds a command that watches the remaining events. */
@@ -51,19 +52,19 @@ const unauthenticated = 16;
 
 /** Prints the events of one watch until it ends. */
 async function printEvents(client: Client, request: WatchRequest, { command }: WatchWords, c: Context): Promise<void> {
-  const printer = c.printer();
+  const print = c.printer();
   // Only the simple format hides where a response ends. The other formats need complete responses, however large.
   const whole = c.options.writeOut === "simple" ? {} : { fragment: false };
   try {
     for await (const batch of client.watch({ ...request, ...whole }, { leaderTimeoutMs: c.timeoutMs })) {
       if (batch.events.length === 0) c.io.out(`progress notify: ${batch.header.revision}\n`);
-      printer.watch({ ...batch, compactRevision: 0, canceled: false });
+      print(watchPrintout({ ...batch, compactRevision: 0, canceled: false }));
       await c.io.drained();
       if (command.length > 0) await runFor(batch, command, c);
     }
   } catch (error) {
     if (!(error instanceof KvError || error instanceof ClientError)) throw error;
-    reportEnd(error, printer, c);
+    reportEnd(error, print, c);
     c.explain(explanationOf(error, request, c));
   }
 }

@@ -17,10 +17,11 @@ import {
 } from "@quorate/api";
 import { equalBytes, goQuoteBytes } from "@quorate/base";
 import { type AuthChange, prefixEnd } from "@quorate/client";
-import { bytesToText } from "../byte-text.ts";
+import { bytesToText, textToBytes } from "../byte-text.ts";
 import { goQuote } from "./go-text.ts";
 import { JsonObject, jsonString } from "./json.ts";
 import { headerJson } from "./messages.ts";
+import type { Printout } from "./printer.ts";
 
 /** One response in all formats. Texts may stand for any bytes, as in `byte-text.ts`. */
 export interface AuthOutput {
@@ -31,6 +32,19 @@ export interface AuthOutput {
   readonly fields?: string;
   readonly encoded: Uint8Array;
 }
+
+export const authPrintout = ({ header, simple, json, fields, encoded }: AuthOutput): Printout => ({
+  simple: (w) => w.io.out(textToBytes(simple)),
+  json: () => json.text(),
+  fields:
+    fields === undefined
+      ? undefined
+      : (w) => {
+          w.header(header);
+          w.io.out(fields);
+        },
+  protobuf: () => encoded,
+});
 
 const jsonOf = ({ header }: AuthChange): JsonObject => new JsonObject().object("header", headerJson(header));
 const lines = (texts: readonly string[]): string => texts.map((text) => `${text}\n`).join("");

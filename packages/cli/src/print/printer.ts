@@ -1,77 +1,46 @@
-import type {
-  AlarmResponse,
-  DeleteRangeResponse,
-  DowngradeResponse,
-  HashKVResponse,
-  LeaseGrantResponse,
-  LeaseKeepAliveResponse,
-  LeaseLeasesResponse,
-  LeaseRevokeResponse,
-  LeaseTimeToLiveResponse,
-  MoveLeaderResponse,
-  PutResponse,
-  RangeResponse,
-  StatusResponse,
-  TxnResponse,
-} from "@quorate/api";
-import type { LeaseId } from "@quorate/base";
-import type { AuthOutput } from "./auth.ts";
-import type { MembersResponse, WatchAnswer } from "./messages.ts";
+/** Prints a response in the format of `--write-out`. */
+import type { Io } from "../io.ts";
+import { FieldWriter } from "./fields.ts";
+import type { TextTable } from "./rows.ts";
+import { SimpleWriter } from "./simple.ts";
+import { asciiTable } from "./table.ts";
+import { unsupportedFormat } from "./unsupported.ts";
 
-/** Health of one endpoint. `error` is empty if it is healthy. */
-export interface EndpointHealth {
-  readonly endpoint: string;
-  readonly health: boolean;
-  /** A Go duration. Empty if the client could not be opened. */
-  readonly took: string;
-  readonly error: string;
+/** One response in each of its formats. It lacks those that etcdctl does not support for this response. */
+export interface Printout {
+  readonly simple: (writer: SimpleWriter) => void;
+  readonly json: (isHex: boolean) => string;
+  readonly fields?: ((writer: FieldWriter) => void) | undefined;
+  readonly table?: () => TextTable;
+  readonly protobuf?: () => Uint8Array;
 }
 
-export interface EndpointStatus {
-  readonly endpoint: string;
-  readonly status: StatusResponse;
-}
+/** @throws CommandError if the response lacks the format. That happens after the request, as in etcdctl. */
+export type Printer = (printout: Printout) => void;
 
-export interface EndpointHash {
-  readonly endpoint: string;
-  readonly hash: HashKVResponse;
-}
-
-/** A change of one member. `encoded` is the response for the protobuf format. */
-export interface MemberChange {
-  readonly kind: "add" | "remove" | "update" | "promote";
-  readonly id: bigint;
-  readonly response: MembersResponse;
-  readonly encoded: Uint8Array;
-}
-
-/** Receives the output of a printer. */
-export interface Sink {
-  out(text: string | Uint8Array): void;
-  err(text: string): void;
-}
-
-/** One output format. For an unsupported response it throws `CommandError`: after the request, as etcdctl does. */
-export interface Printer {
-  get(r: RangeResponse): void;
-  put(r: PutResponse): void;
-  del(r: DeleteRangeResponse): void;
-  txn(r: TxnResponse): void;
-  memberList(r: MembersResponse, encoded: Uint8Array): void;
-  memberChange(change: MemberChange): void;
-  health(list: readonly EndpointHealth[]): void;
-  status(list: readonly EndpointStatus[]): void;
-  hash(list: readonly EndpointHash[]): void;
-  moveLeader(leader: bigint, target: bigint, r: MoveLeaderResponse): void;
-  alarm(r: AlarmResponse): void;
-  /** @param action the command: "validate", "enable" or "cancel". */
-  downgrade(action: string, r: DowngradeResponse): void;
-  watch(r: WatchAnswer): void;
-  leaseGrant(r: LeaseGrantResponse): void;
-  leaseRevoke(id: LeaseId, r: LeaseRevokeResponse): void;
-  leaseKeepAlive(r: LeaseKeepAliveResponse): void;
-  /** @param withKeys the request asked for the keys of the lease. */
-  leaseTimeToLive(r: LeaseTimeToLiveResponse, withKeys: boolean): void;
-  leases(r: LeaseLeasesResponse): void;
-  auth(output: AuthOutput): void;
+/** Returns undefined if `form`, the value of `--write-out`, is unknown. */
+export function makePrinter(
+  form: string,
+  io: Pick<Io, "out" | "err">,
+  isHex: boolean,
+  valueOnly: boolean,
+): Printer | undefined {
+  const unsupported = (): never => unsupportedFormat(form);
+  switch (form) {
+    case "simple":
+      return ({ simple }) => simple(new SimpleWriter(io, isHex, valueOnly));
+    case "json":
+      return ({ json }) => io.out(`${json(isHex)}\n`);
+    case "fields":
+      return ({ fields = unsupported }) => fields(new FieldWriter(io, isHex));
+    case "table":
+      return ({ table = unsupported }) => {
+        const { header, rows } = table();
+        io.out(asciiTable(header, rows));
+      };
+    case "protobuf":
+      return ({ protobuf = unsupported }) => io.out(protobuf());
+    default:
+      return undefined;
+  }
 }

@@ -1,8 +1,27 @@
 /** Rows for the simple format and for tables. */
+import type { HashKVResponse, StatusResponse } from "@quorate/api";
 import { hexId } from "@quorate/base";
 import type { MembersResponse } from "./messages.ts";
-import type { EndpointHash, EndpointStatus, EndpointHealth } from "./printer.ts";
 import { humanBytes } from "./go-text.ts";
+
+/** Health of one endpoint. `error` is empty if it is healthy. */
+export interface EndpointHealth {
+  readonly endpoint: string;
+  readonly health: boolean;
+  /** A Go duration. Empty if the client could not be opened. */
+  readonly took: string;
+  readonly error: string;
+}
+
+export interface EndpointStatus {
+  readonly endpoint: string;
+  readonly status: StatusResponse;
+}
+
+export interface EndpointHash {
+  readonly endpoint: string;
+  readonly hash: HashKVResponse;
+}
 
 export interface TextTable {
   readonly header: readonly string[];
