@@ -84,6 +84,23 @@ export interface EndpointView {
   readonly clockAheadMs: HttpProbeResult["clockAheadMs"];
 }
 
+/** What an address has told about itself. */
+interface Identified extends Pick<EndpointView, "status" | "isDenied"> {
+  /** The last answer to a request for the status. */
+  readonly answer: Outcome;
+  readonly header: StatusResponse["header"] | undefined;
+  /** The address may get the user's token. */
+  readonly isTrusted: boolean;
+}
+
+/** The outcome of a linearizable read. */
+interface ReadCheck {
+  readonly canRead: boolean;
+  readonly isDenied: boolean;
+  /** Set if the answer is late. */
+  readonly doubt: string | undefined;
+}
+
 const unverified: TlsOptions = { insecureSkipVerify: true };
 
 function decoded<Answer>(outcome: Outcome | undefined, decode: (bytes: Uint8Array) => Answer): Answer | undefined {
@@ -110,6 +127,23 @@ function argsIn(vars: string | undefined): string[] {
   } catch {
     return [];
   }
+}
+
+/** A member that denies its status still shows its ID in a metric. */
+function memberIdOf({ header, isDenied }: Identified, metrics: Metrics | undefined): MemberId | undefined {
+  const named = isDenied ? parseHexId(metrics?.samples("etcd_server_id")[0]?.labels["server_id"] ?? "") : undefined;
+  return header?.memberId ?? (named === undefined ? undefined : toMemberId(named));
+}
+
+function waitingTextIn(metrics: Metrics | undefined): string | undefined {
+  const reason = metrics?.samples("quorate_machine_waiting_info")[0]?.labels["reason"];
+  return reason === undefined ? undefined : `this machine waits for its cluster. ${reason}`;
+}
+
+function errorOf({ answer, status }: Identified, http: HttpProbeResult, ms: number): string {
+  if (answer.ok) return status === undefined ? "it does not speak etcd's API" : "";
+  if (!isLate(answer)) return callFailureOf(answer.message).cause;
+  return connectionFaultOf(http.error) === "name" ? http.error : timedOut(ms, true).why;
 }
 
 export class EndpointProber {
@@ -181,86 +215,102 @@ export class EndpointProber {
 
   /** @param clusterId an address that the user has not given gets a token only if it belongs to this cluster. With 0, it gets none. */
   async view(endpoint: Endpoint, clusterId?: bigint): Promise<EndpointView> {
-    const askHttp = (ms: number): Promise<[HttpProbeResult, HttpProbeResult, HttpProbeResult | undefined]> =>
-      Promise.all([
-        getText(endpoint, "/metrics", this.tls, ms),
-        getText(endpoint, "/debug/vars", this.tls, ms),
-        endpoint.tls ? getText(endpoint, "/version", unverified, ms) : undefined,
-      ]);
     const { ms, first, told, late } = await this.#paced(endpoint.text, async (ms) => {
       const [first, told] = await Promise.all([
-        askHttp(ms),
+        this.#askHttp(endpoint, ms),
         this.#send(endpoint, MaintenanceMethods.status, emptyBytes, false, ms),
       ]);
       return { ms, first, told, late: first[0].late ?? (isLate(told) ? timedOut(ms, true) : undefined) };
     });
-    let answer = told;
-    let { header } = decoded(answer, decodeStatusResponse) ?? {};
-    let isTrusted = this.#trusts(header?.clusterId, clusterId);
-    if (needsRights(answer)) {
-      // An empty transaction needs no user. A learner refuses it, and has no other way to show its cluster.
-      const empty = await this.#send(endpoint, KVMethods.txn, emptyBytes, false, ms);
-      header = decoded(empty, decodeTxnResponse)?.header;
-      const isLearner = !empty.ok && codeOfMessage(empty.message) === "notSupportedForLearner";
-      isTrusted = (isLearner && clusterId !== 0n) || this.#trusts(header?.clusterId, clusterId);
-      answer = await this.#ask(endpoint, isTrusted, MaintenanceMethods.status, emptyBytes, ms);
-    }
-    const status = decoded(answer, decodeStatusResponse);
-    const isDenied = needsRights(answer);
-    const read = encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
-    // Only a member with a leader can answer a read later.
-    const isLed = status !== undefined && status.leader !== noMember;
-    const askRead = async (grownMs: number) => {
-      const readMs = Math.max(ms, grownMs);
-      const outcome = await this.#ask(endpoint, isTrusted, KVMethods.range, read, readMs);
-      return { outcome, late: isLed && isLate(outcome) ? timedOut(readMs, true) : undefined };
-    };
-    const [list, health, range] =
-      status === undefined && !isDenied
-        ? []
-        : await Promise.all([
-            this.#ask(endpoint, isTrusted, ClusterMethods.memberList, emptyBytes, ms),
-            this.#ask(
-              endpoint,
-              isTrusted,
-              MembershipMethods.status,
-              encodeClusterStatusRequest({ checkConnections: true }),
-              ms + 1000,
-            ),
-            isLed ? this.#paced(`read ${endpoint.text}`, askRead) : askRead(ms),
-          ]);
+    const known = await this.#identify(endpoint, told, clusterId, ms);
+    const { answer, status, isDenied } = known;
+    const { members, health, read } = await this.#askCluster(endpoint, known, ms);
     // The member may have started between the two kinds of questions.
-    const [scrape, vars, handshake] = first[0].isRefused && answer.ok ? await askHttp(ms) : first;
+    const [scrape, vars, handshake] = first[0].isRefused && answer.ok ? await this.#askHttp(endpoint, ms) : first;
     const metrics = scrape.body === undefined ? undefined : new Metrics(scrape.body);
-    const named = isDenied ? parseHexId(metrics?.samples("etcd_server_id")[0]?.labels["server_id"] ?? "") : undefined;
-    header = status?.header ?? header;
-    const error = answer.ok
-      ? status === undefined
-        ? "it does not speak etcd's API"
-        : ""
-      : this.#errorOf(answer, scrape, ms);
-    const wait = metrics?.samples("quorate_machine_waiting_info")[0]?.labels["reason"];
-    const cluster = decoded(health, decodeClusterStatusResponse);
     // etcd asks for no login if the certificate is that of root. Quorate tells of its users in a metric.
-    const mayBeRoot = cluster === undefined && endpoint.tls && range?.outcome.ok === true;
+    const mayBeRoot = health === undefined && endpoint.tls && read.canRead;
     return {
       endpoint,
       late,
-      quorumDoubt: cluster?.quorumDoubt ?? (range?.late && `a read at ${endpoint.text}: ${range.late.why}`),
-      error: wait === undefined ? error : `this machine waits for its cluster. ${wait}`,
+      quorumDoubt: health?.quorumDoubt ?? read.doubt,
+      error: waitingTextIn(metrics) ?? errorOf(known, scrape, ms),
       isDenied,
-      id: header?.memberId ?? (named === undefined ? undefined : toMemberId(named)),
-      clusterId: header?.clusterId,
+      id: memberIdOf(known, metrics),
+      clusterId: known.header?.clusterId,
       status,
-      members: decoded(list, decodeMemberListResponse)?.members,
-      health: cluster,
-      canRead: range?.outcome.ok === true,
-      isReadDenied: range !== undefined && needsRights(range.outcome),
+      members,
+      health,
+      canRead: read.canRead,
+      isReadDenied: read.isDenied,
       hasUsers: this.#login !== undefined || (mayBeRoot && (await this.#hasUsers(endpoint, ms))),
       metrics,
       args: argsIn(vars.body),
       certificate: handshake?.certificate,
       clockAheadMs: scrape.clockAheadMs,
+    };
+  }
+
+  #askHttp(endpoint: Endpoint, ms: number): Promise<[HttpProbeResult, HttpProbeResult, HttpProbeResult | undefined]> {
+    return Promise.all([
+      getText(endpoint, "/metrics", this.tls, ms),
+      getText(endpoint, "/debug/vars", this.tls, ms),
+      endpoint.tls ? getText(endpoint, "/version", unverified, ms) : undefined,
+    ]);
+  }
+
+  /** @param told the answer to a request for the status without a token. If that is refused, this asks again as the user. */
+  async #identify(endpoint: Endpoint, told: Outcome, clusterId: bigint | undefined, ms: number): Promise<Identified> {
+    if (!needsRights(told)) {
+      const status = decoded(told, decodeStatusResponse);
+      const header = status?.header;
+      return { answer: told, status, header, isDenied: false, isTrusted: this.#trusts(header?.clusterId, clusterId) };
+    }
+    // An empty transaction needs no user. A learner refuses it, and has no other way to show its cluster.
+    const empty = await this.#send(endpoint, KVMethods.txn, emptyBytes, false, ms);
+    const header = decoded(empty, decodeTxnResponse)?.header;
+    const isLearner = !empty.ok && codeOfMessage(empty.message) === "notSupportedForLearner";
+    const isTrusted = (isLearner && clusterId !== 0n) || this.#trusts(header?.clusterId, clusterId);
+    const answer = await this.#ask(endpoint, isTrusted, MaintenanceMethods.status, emptyBytes, ms);
+    const status = decoded(answer, decodeStatusResponse);
+    return { answer, status, header: status?.header ?? header, isDenied: needsRights(answer), isTrusted };
+  }
+
+  /** Asks a member about its cluster. An address without a member gets no further calls. */
+  async #askCluster(
+    endpoint: Endpoint,
+    known: Identified,
+    ms: number,
+  ): Promise<Pick<EndpointView, "members" | "health"> & { readonly read: ReadCheck }> {
+    if (known.status === undefined && !known.isDenied)
+      return { members: undefined, health: undefined, read: { canRead: false, isDenied: false, doubt: undefined } };
+    const request = encodeClusterStatusRequest({ checkConnections: true });
+    const [list, health, read] = await Promise.all([
+      this.#ask(endpoint, known.isTrusted, ClusterMethods.memberList, emptyBytes, ms),
+      this.#ask(endpoint, known.isTrusted, MembershipMethods.status, request, ms + 1000),
+      this.#checkRead(endpoint, known, ms),
+    ]);
+    return {
+      members: decoded(list, decodeMemberListResponse)?.members,
+      health: decoded(health, decodeClusterStatusResponse),
+      read,
+    };
+  }
+
+  async #checkRead(endpoint: Endpoint, { status, isTrusted }: Identified, ms: number): Promise<ReadCheck> {
+    const request = encodeRangeRequest({ key: utf8Encode("health"), countOnly: true });
+    // Only a member with a leader can answer a read later.
+    const isLed = status !== undefined && status.leader !== noMember;
+    const ask = async (grownMs: number) => {
+      const readMs = Math.max(ms, grownMs);
+      const outcome = await this.#ask(endpoint, isTrusted, KVMethods.range, request, readMs);
+      return { outcome, late: isLed && isLate(outcome) ? timedOut(readMs, true) : undefined };
+    };
+    const { outcome, late } = await (isLed ? this.#paced(`read ${endpoint.text}`, ask) : ask(ms));
+    return {
+      canRead: outcome.ok,
+      isDenied: needsRights(outcome),
+      doubt: late && `a read at ${endpoint.text}: ${late.why}`,
     };
   }
 
@@ -273,11 +323,6 @@ export class EndpointProber {
   async #hasUsers(endpoint: Endpoint, timeoutMs: number): Promise<boolean> {
     const outcome = await this.#send(endpoint, AuthMethods.authStatus, emptyBytes, false, timeoutMs);
     return decoded(outcome, decodeAuthStatusResponse)?.enabled === true;
-  }
-
-  #errorOf({ status, message }: Extract<Outcome, { ok: false }>, http: HttpProbeResult, ms: number): string {
-    if (status === Status.deadlineExceeded && connectionFaultOf(http.error) === "name") return http.error;
-    return status === Status.deadlineExceeded ? timedOut(ms, true).why : callFailureOf(message).cause;
   }
 
   /** Tells whether something answers at a URL, and with which certificate. Sends no credentials. */
