@@ -103,7 +103,7 @@ export class Backend {
       readOnly && options.lockWaitMs === undefined
         ? { file: disk.open(path, "read"), lock: undefined }
         : await openLocked(disk, path, options);
-    const step = new ProgressLog(options.clock, options.logger, "opening the database", "pages");
+    using step = new ProgressLog(options.clock, options.logger, "opening the database", "pages");
     try {
       // A killed process may have written or renamed the file without an fsync. Make that durable before using it.
       if (!readOnly && !isNew && options.noSync !== true) {
@@ -122,8 +122,6 @@ export class Backend {
       lock?.release();
       file.close();
       throw error;
-    } finally {
-      step.end();
     }
   }
 
@@ -401,6 +399,14 @@ export class Backend {
   close(reason?: Error): Promise<void> {
     this.#closed ??= this.#close(reason);
     return this.#closed;
+  }
+
+  /**
+   * For a read-only backend. Close a writable one in `finally`: its last commit can fail after another error, and `await
+   * using` would wrap both in a `SuppressedError`, which no caller recognizes as a fault of the disk.
+   */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async #close(reason: Error | undefined): Promise<void> {

@@ -21,20 +21,16 @@ export interface DatabaseProblem {
  * @throws DiskError if the file cannot be read.
  */
 export function* checkDatabase(disk: Disk, path: string): Generator<DatabaseProblem, void, undefined> {
-  const file = disk.open(path, "read");
+  using file = disk.open(path, "read");
+  let meta: Meta;
   try {
-    let meta: Meta;
-    try {
-      meta = readMeta(file);
-    } catch (error) {
-      if (!(error instanceof CorruptError)) throw error;
-      yield { page: undefined, message: error.message };
-      return;
-    }
-    yield* new Checker(file, meta).run();
-  } finally {
-    file.close();
+    meta = readMeta(file);
+  } catch (error) {
+    if (!(error instanceof CorruptError)) throw error;
+    yield { page: undefined, message: error.message };
+    return;
   }
+  yield* new Checker(file, meta).run();
 }
 
 const reachedBit = 1;

@@ -119,7 +119,7 @@ export interface Cursor {
 }
 
 /** A view of one moment. Later writes do not change it. */
-export interface ReadTx extends DatabaseReader {
+export interface ReadTx extends DatabaseReader, Disposable {
   /** Releases the pages. The view throws if it is used afterwards. Idempotent. */
   close(): void;
 }

@@ -160,4 +160,8 @@ export class ReadView extends TreeView implements ReadTx {
     this.version += 1;
     this.#owner.onReadClosed(this.store);
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

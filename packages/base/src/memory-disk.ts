@@ -389,4 +389,8 @@ class MemoryFile implements DiskFile {
     this.#open = false;
     if (this.#inode.holder === this) this.#inode.holder = undefined;
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

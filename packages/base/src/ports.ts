@@ -58,7 +58,7 @@ export interface FileLock {
  * An open file. Reads and writes use the page cache, so most of them are fast. Only `sync` waits for the disk. All
  * failures throw a `DiskError`. Do not use the file after `close`.
  */
-export interface DiskFile {
+export interface DiskFile extends Disposable {
   readonly path: string;
   /** Returns the size in bytes. */
   size(): number;

@@ -46,6 +46,10 @@ export class ProgressLog {
     this.#timer = undefined;
   }
 
+  [Symbol.dispose](): void {
+    this.end();
+  }
+
   #startTimer(): void {
     this.#timer = this.#clock.startTimer(Math.max(0, this.#nextMs - this.#clock.nowMs()), () => {
       if (this.#clock.nowMs() >= this.#nextMs) this.#log();

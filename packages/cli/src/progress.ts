@@ -34,4 +34,8 @@ export class ProgressBar {
   end(): void {
     this.#block.clear();
   }
+
+  [Symbol.dispose](): void {
+    this.end();
+  }
 }

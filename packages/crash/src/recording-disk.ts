@@ -288,4 +288,8 @@ class RecordedFile implements DiskFile {
     this.#open = false;
     this.#disk.unlock(this.node, this);
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

@@ -420,4 +420,8 @@ class NodeFile implements DiskFile {
       // As above, the error loses nothing.
     }
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }

@@ -73,20 +73,16 @@ export async function readExtent(
   hi: LogIndex,
 ): Promise<Entry[]> {
   const bytes = new Uint8Array(extent.to - extent.from);
-  const file = disk.open(path, "read");
-  try {
-    await (file.readInBackground?.(bytes, extent.from) ?? file.readAt(bytes, extent.from));
-    const reader = new SegmentReader(file, path, extent.crc);
-    reader.startAt(extent.from, bytes);
-    const entries: Entry[] = [];
-    while (lo + entries.length < hi) {
-      if (reader.next() !== "record") throw new WalCorruptError(path, reader.offset, "a durable entry is missing");
-      if (reader.type !== RecordType.entry) continue;
-      const entry = decodeEntry(reader.buffer, reader.from, reader.to, "entry");
-      if (entry.index >= lo) entries.push(entry);
-    }
-    return entries;
-  } finally {
-    file.close();
+  using file = disk.open(path, "read");
+  await (file.readInBackground?.(bytes, extent.from) ?? file.readAt(bytes, extent.from));
+  const reader = new SegmentReader(file, path, extent.crc);
+  reader.startAt(extent.from, bytes);
+  const entries: Entry[] = [];
+  while (lo + entries.length < hi) {
+    if (reader.next() !== "record") throw new WalCorruptError(path, reader.offset, "a durable entry is missing");
+    if (reader.type !== RecordType.entry) continue;
+    const entry = decodeEntry(reader.buffer, reader.from, reader.to, "entry");
+    if (entry.index >= lo) entries.push(entry);
   }
+  return entries;
 }

@@ -49,17 +49,13 @@ export function readWal(disk: Disk, directory: string, from: LogPosition, skips?
 export function* recordsIn(disk: Disk, directory: string): Generator<Pick<WalRecord, "type" | "data">, void> {
   let crc = 0;
   for (const { name } of listSegments(disk, directory)) {
-    const file = disk.open(`${directory}/${name}`, "read");
-    try {
-      const reader = new SegmentReader(file, `${directory}/${name}`, crc, true);
-      let outcome = reader.next();
-      for (; outcome === "record"; outcome = reader.next())
-        yield { type: reader.type as RecordType, data: reader.buffer.subarray(reader.from, reader.to) };
-      if (outcome === "torn") return;
-      crc = reader.crc;
-    } finally {
-      file.close();
-    }
+    using file = disk.open(`${directory}/${name}`, "read");
+    const reader = new SegmentReader(file, `${directory}/${name}`, crc, true);
+    let outcome = reader.next();
+    for (; outcome === "record"; outcome = reader.next())
+      yield { type: reader.type as RecordType, data: reader.buffer.subarray(reader.from, reader.to) };
+    if (outcome === "torn") return;
+    crc = reader.crc;
   }
 }
 

@@ -116,16 +116,12 @@ function addNext(reader: SegmentReader, add: RecordSink): boolean {
 
 /** Lends each record to `add`, which throws `CorruptError` for an invalid one. Pauses after each record and each gap. */
 function* readFile(disk: Disk, path: string, add: RecordSink): Generator<"record" | "gap", void> {
-  const file = disk.open(path, "read");
-  try {
-    const reader = new SegmentReader(file, path, 0, true);
-    for (;;) {
-      if (addNext(reader, add)) yield "record";
-      else if (reader.skipDamage()) yield "gap";
-      else return;
-    }
-  } finally {
-    file.close();
+  using file = disk.open(path, "read");
+  const reader = new SegmentReader(file, path, 0, true);
+  for (;;) {
+    if (addNext(reader, add)) yield "record";
+    else if (reader.skipDamage()) yield "gap";
+    else return;
   }
 }
 

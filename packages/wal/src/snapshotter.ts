@@ -380,12 +380,8 @@ function oldest(names: readonly string[], keep: number): readonly string[] {
 }
 
 function readAll(disk: Disk, path: string): Uint8Array {
-  const file = disk.open(path, "read");
-  try {
-    const bytes = new Uint8Array(file.size());
-    const count = file.readAt(bytes, 0);
-    return bytes.subarray(0, count);
-  } finally {
-    file.close();
-  }
+  using file = disk.open(path, "read");
+  const bytes = new Uint8Array(file.size());
+  const count = file.readAt(bytes, 0);
+  return bytes.subarray(0, count);
 }

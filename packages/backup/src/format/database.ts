@@ -31,17 +31,13 @@ const extensionBucket = utf8Encode("quorate");
 
 /** Replaces the content of a file, without an fsync. */
 export async function writeDatabase(path: string, chunks: Chunks): Promise<void> {
-  const file = new NodeDisk().open(path, "create", 0o600);
-  try {
-    let size = 0;
-    for await (const chunk of chunks) {
-      file.writeAt(chunk, size);
-      size += chunk.length;
-    }
-    file.truncate(size);
-  } finally {
-    file.close();
+  using file = new NodeDisk().open(path, "create", 0o600);
+  let size = 0;
+  for await (const chunk of chunks) {
+    file.writeAt(chunk, size);
+    size += chunk.length;
   }
+  file.truncate(size);
 }
 
 /** Reads a file, and reports this as the progress of `step`. */
@@ -67,14 +63,10 @@ export async function hashDatabase(path: string, work: LongTask): Promise<{ sha2
 
 /** Appends the SHA-256 with which a snapshot file ends, and makes the file durable. */
 export async function sealDatabase(path: string, work: LongTask): Promise<void> {
-  const file = new NodeDisk().open(path, "write");
-  try {
-    const [{ sha256 }] = await Promise.all([hashDatabase(path, work), file.sync()]);
-    file.writeAt(sha256, file.size());
-    await file.sync();
-  } finally {
-    file.close();
-  }
+  using file = new NodeDisk().open(path, "write");
+  const [{ sha256 }] = await Promise.all([hashDatabase(path, work), file.sync()]);
+  file.writeAt(sha256, file.size());
+  await file.sync();
 }
 
 export async function withDatabase<Result>(

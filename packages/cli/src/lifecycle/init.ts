@@ -54,7 +54,7 @@ async function openBackup({ io, options, ports }: InitContext, path: string): Pr
   }
   const disk = await io.openDisk();
   requireFile({ disk }, path, "open");
-  const progress = new ProgressBar(io, "Checking the backup:");
+  using progress = new ProgressBar(io, "Checking the backup:");
   try {
     return await openInitBackup(path, options.skipHashCheck, {
       disk,
@@ -65,8 +65,6 @@ async function openBackup({ io, options, ports }: InitContext, path: string): Pr
     });
   } catch (error) {
     throw toRestoreError(error);
-  } finally {
-    progress.end();
   }
 }
 

@@ -18,14 +18,10 @@ const forms: readonly (readonly [start: string | RegExp, form: string, remedy: s
 
 /** Says what a file is instead of a database. Undefined if it has no known other form. */
 export function packedForm(disk: Disk, path: string): { readonly form: string; readonly remedy: string } | undefined {
-  const file = disk.open(path, "read");
-  try {
-    const bytes = Buffer.alloc(512);
-    const head = bytes.toString("latin1", 0, file.readAt(bytes, 0));
-    if (head === "") return { form: "empty", remedy: "Save or copy the backup again" };
-    const found = forms.find(([start]) => (typeof start === "string" ? head.startsWith(start) : start.test(head)));
-    return found === undefined ? undefined : { form: found[1], remedy: found[2] };
-  } finally {
-    file.close();
-  }
+  using file = disk.open(path, "read");
+  const bytes = Buffer.alloc(512);
+  const head = bytes.toString("latin1", 0, file.readAt(bytes, 0));
+  if (head === "") return { form: "empty", remedy: "Save or copy the backup again" };
+  const found = forms.find(([start]) => (typeof start === "string" ? head.startsWith(start) : start.test(head)));
+  return found === undefined ? undefined : { form: found[1], remedy: found[2] };
 }

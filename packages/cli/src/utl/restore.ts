@@ -191,19 +191,15 @@ async function restoreLikeEtcd(c: RestoreContext, backupPath: string, { clock, p
 
 /** Returns a text that differs between two backups. Their first pages and the checksum at their end differ. */
 function fingerprint(c: RestoreContext, backupPath: string): string {
-  const file = c.disk.open(backupPath, "read");
-  try {
-    const size = file.size();
-    const hash = createHash("sha256").update(String(size));
-    const part = new Uint8Array(Math.min(size, 64 * 1024));
-    for (const at of [0, size - part.length]) {
-      file.readAt(part, at);
-      hash.update(part);
-    }
-    return hash.digest("hex").slice(0, 16);
-  } finally {
-    file.close();
+  using file = c.disk.open(backupPath, "read");
+  const size = file.size();
+  const hash = createHash("sha256").update(String(size));
+  const part = new Uint8Array(Math.min(size, 64 * 1024));
+  for (const at of [0, size - part.length]) {
+    file.readAt(part, at);
+    hash.update(part);
   }
+  return hash.digest("hex").slice(0, 16);
 }
 
 /**

@@ -62,15 +62,11 @@ export const lastNotes = (commandLine: CommandLine): DirectoryNote[] =>
   );
 
 async function overwrite(path: string, bytes: Uint8Array): Promise<void> {
-  const file = disk.open(path, "create");
-  try {
-    file.writeAt(bytes, 0);
-    file.truncate(bytes.length);
-    await file.sync();
-    await syncName(path);
-  } finally {
-    file.close();
-  }
+  using file = disk.open(path, "create");
+  file.writeAt(bytes, 0);
+  file.truncate(bytes.length);
+  await file.sync();
+  await syncName(path);
 }
 
 /**

@@ -5,15 +5,11 @@ import { finishOwn, removeOwn } from "./removing.ts";
 /** Returns undefined if the file is missing or damaged. */
 export function readCheckedJson(disk: Disk, path: string): unknown {
   if (disk.info(path) === undefined) return undefined;
-  const file = disk.open(path, "read");
-  try {
-    const bytes = new Uint8Array(file.size());
-    file.readAt(bytes, 0);
-    const [json = "", sum] = utf8Decode(bytes).split("\n");
-    return json !== "" && sum === String(crc32cUpdate(0, utf8Encode(json))) ? JSON.parse(json) : undefined;
-  } finally {
-    file.close();
-  }
+  using file = disk.open(path, "read");
+  const bytes = new Uint8Array(file.size());
+  file.readAt(bytes, 0);
+  const [json = "", sum] = utf8Decode(bytes).split("\n");
+  return json !== "" && sum === String(crc32cUpdate(0, utf8Encode(json))) ? JSON.parse(json) : undefined;
 }
 
 /**

@@ -96,12 +96,8 @@ async function withProgress<T>(
   what: string,
   read: (onRead: (doneBytes: number, allBytes: number) => void) => T | Promise<T>,
 ): Promise<T> {
-  const step = new ProgressLog(clock, logger, what, "bytes");
-  try {
-    return await read((done, all) => step.progress(done, all));
-  } finally {
-    step.end();
-  }
+  using step = new ProgressLog(clock, logger, what, "bytes");
+  return await read((done, all) => step.progress(done, all));
 }
 
 /** @param applied the last entry in the database. */

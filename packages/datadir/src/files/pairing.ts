@@ -70,12 +70,8 @@ function pastOf(backend: Backend, modifiedMs: number): DatabasePast {
 /** Reads a few rows, and takes no lock. Undefined if that fails: the caller then opens the database, and says why. */
 export async function readDatabasePast(path: string, { disk, clock }: OfflinePorts): Promise<DatabasePast | undefined> {
   try {
-    const backend = await openOffline(path, true, { disk, clock, logger: silentLogger });
-    try {
-      return pastOf(backend, disk.info(path)?.modifiedMs ?? 0);
-    } finally {
-      await backend.close();
-    }
+    await using backend = await openOffline(path, true, { disk, clock, logger: silentLogger });
+    return pastOf(backend, disk.info(path)?.modifiedMs ?? 0);
   } catch (error) {
     if (error instanceof InvariantError) throw error;
     return undefined;

@@ -77,40 +77,25 @@ export async function checkReceivedDatabase(
   ports: StoragePorts,
 ): Promise<{ readonly revision: number; readonly scan: Scan }> {
   const builder = new IndexBuilder();
-  const backend = await openOffline(path, true, ports, { isFlat: true, firstReader: readerFor(builder) });
-  try {
-    const tables = readOnlyTablesOf(backend);
-    const store = new MvccStore(rowsOf(backend), tables.meta, { logger: ports.logger });
-    const { appliedState, membership } = new StateMachine(
-      tables,
-      store,
-      machineOptionsOf(options, backend, ports.clock),
-    );
-    const applied = appliedState.index;
-    if (applied <= 0 || applied > index) {
-      throw new CorruptError(
-        path,
-        `the received database contains entries up to ${applied}, but its snapshot ${index}`,
-      );
-    }
-    const members = await ports.scheduler.peers.run(membersOf(tables));
-    const fault = clusterFault({ members, clusterVersion: membership.clusterVersion });
-    if (fault !== undefined) throw new CorruptError(path, `the received database cannot be used: ${fault}`);
-    await ports.scheduler.peers.run(checkLeasesAndAlarms(tables));
-    return { revision: builder.checkedRevision(tables.meta), scan: { builder, checked: backend.checked } };
-  } finally {
-    await backend.close();
+  await using backend = await openOffline(path, true, ports, { isFlat: true, firstReader: readerFor(builder) });
+  const tables = readOnlyTablesOf(backend);
+  const store = new MvccStore(rowsOf(backend), tables.meta, { logger: ports.logger });
+  const { appliedState, membership } = new StateMachine(tables, store, machineOptionsOf(options, backend, ports.clock));
+  const applied = appliedState.index;
+  if (applied <= 0 || applied > index) {
+    throw new CorruptError(path, `the received database contains entries up to ${applied}, but its snapshot ${index}`);
   }
+  const members = await ports.scheduler.peers.run(membersOf(tables));
+  const fault = clusterFault({ members, clusterVersion: membership.clusterVersion });
+  if (fault !== undefined) throw new CorruptError(path, `the received database cannot be used: ${fault}`);
+  await ports.scheduler.peers.run(checkLeasesAndAlarms(tables));
+  return { revision: builder.checkedRevision(tables.meta), scan: { builder, checked: backend.checked } };
 }
 
 /** @throws CorruptError */
 async function appliedIndexOf(path: string, ports: StoragePorts): Promise<LogIndex> {
-  const backend = await openOffline(path, true, ports);
-  try {
-    return new AppliedState(readOnlyTablesOf(backend).meta).index;
-  } finally {
-    await backend.close();
-  }
+  await using backend = await openOffline(path, true, ports);
+  return new AppliedState(readOnlyTablesOf(backend).meta).index;
 }
 
 /**

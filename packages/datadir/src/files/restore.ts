@@ -253,13 +253,9 @@ export async function createMember(
 export async function appendChecksum(path: string, ports: RestorePorts): Promise<void> {
   const hash = ports.sha256();
   for (const chunk of readDatabase({ backupPath: path, skipChecksum: true }, ports)) hash.update(chunk);
-  const file = ports.disk.open(path, "write");
-  try {
-    file.writeAt(hash.digest(), file.size());
-    await file.sync();
-  } finally {
-    file.close();
-  }
+  using file = ports.disk.open(path, "write");
+  file.writeAt(hash.digest(), file.size());
+  await file.sync();
 }
 
 /** Copies a backup without its checksum. */
@@ -295,36 +291,32 @@ function* readDatabase(
   { backupPath, skipChecksum }: Pick<RestoreOptions, "backupPath" | "skipChecksum">,
   ports: RestorePorts,
 ): Generator<Uint8Array, void> {
-  const backup = ports.disk.open(backupPath, "read");
-  try {
-    const size = backup.size();
-    const hasChecksum = size % sectorBytes === checksumBytes;
-    if (!hasChecksum && !skipChecksum)
-      throw new RestoreError("snapshot missing hash but --skip-hash-check=false", { checksum: "missing" });
-    const databaseBytes = hasChecksum ? size - checksumBytes : size;
-    const hash = skipChecksum ? undefined : ports.sha256();
-    const buffer = new Uint8Array(Math.min(databaseBytes, chunkBytes));
-    for (let at = 0; at < databaseBytes;) {
-      const chunk = buffer.subarray(0, Math.min(buffer.length, databaseBytes - at));
-      if (backup.readAt(chunk, at) < chunk.length) {
-        throw new RestoreError(`${backupPath} became shorter while it was read`);
-      }
-      hash?.update(chunk);
-      yield chunk;
-      at += chunk.length;
-      ports.onRead?.(at, databaseBytes);
+  using backup = ports.disk.open(backupPath, "read");
+  const size = backup.size();
+  const hasChecksum = size % sectorBytes === checksumBytes;
+  if (!hasChecksum && !skipChecksum)
+    throw new RestoreError("snapshot missing hash but --skip-hash-check=false", { checksum: "missing" });
+  const databaseBytes = hasChecksum ? size - checksumBytes : size;
+  const hash = skipChecksum ? undefined : ports.sha256();
+  const buffer = new Uint8Array(Math.min(databaseBytes, chunkBytes));
+  for (let at = 0; at < databaseBytes;) {
+    const chunk = buffer.subarray(0, Math.min(buffer.length, databaseBytes - at));
+    if (backup.readAt(chunk, at) < chunk.length) {
+      throw new RestoreError(`${backupPath} became shorter while it was read`);
     }
-    if (hash === undefined) return;
-    const found = hash.digest();
-    const expected = new Uint8Array(checksumBytes);
-    backup.readAt(expected, databaseBytes);
-    if (!equalBytes(expected, found)) {
-      throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`, {
-        checksum: "wrong",
-      });
-    }
-  } finally {
-    backup.close();
+    hash?.update(chunk);
+    yield chunk;
+    at += chunk.length;
+    ports.onRead?.(at, databaseBytes);
+  }
+  if (hash === undefined) return;
+  const found = hash.digest();
+  const expected = new Uint8Array(checksumBytes);
+  backup.readAt(expected, databaseBytes);
+  if (!equalBytes(expected, found)) {
+    throw new RestoreError(`expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`, {
+      checksum: "wrong",
+    });
   }
 }
 

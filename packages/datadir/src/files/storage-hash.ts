@@ -21,34 +21,30 @@ const ownRows: ReadonlySet<string> = new Set(["consistent_index", "term", "stora
  * @returns the same hash on all members with the same rows and the same compactions.
  */
 function* hashDatabase(backend: Backend): Steps<number> {
-  const view = backend.read();
-  try {
-    const buckets: Bucket[] = [];
-    view.forEachBucket((_name, bucket) => buckets.push(bucket));
-    let hash = 0;
-    let rows = 0;
-    let bytes = 0;
-    for (const bucket of buckets) {
-      // Skip the extension bucket, which members of etcd lack.
-      if (utf8Decode(bucket.name) === extensionBucketName) continue;
-      hash = crc32cUpdate(hash, bucket.name);
-      const isMeta = utf8Decode(bucket.name) === "meta";
-      const cursor = view.cursor(bucket);
-      for (let found = cursor.first(); found; found = cursor.next()) {
-        const { key, value } = cursor;
-        if (!isMeta || !ownRows.has(utf8Decode(key))) hash = crc32cUpdate(crc32cUpdate(hash, key), value);
-        rows += 1;
-        bytes += key.length + value.length;
-        if (rows < rowsPerStep && bytes < bytesPerStep) continue;
-        rows = 0;
-        bytes = 0;
-        yield;
-      }
+  using view = backend.read();
+  const buckets: Bucket[] = [];
+  view.forEachBucket((_name, bucket) => buckets.push(bucket));
+  let hash = 0;
+  let rows = 0;
+  let bytes = 0;
+  for (const bucket of buckets) {
+    // Skip the extension bucket, which members of etcd lack.
+    if (utf8Decode(bucket.name) === extensionBucketName) continue;
+    hash = crc32cUpdate(hash, bucket.name);
+    const isMeta = utf8Decode(bucket.name) === "meta";
+    const cursor = view.cursor(bucket);
+    for (let found = cursor.first(); found; found = cursor.next()) {
+      const { key, value } = cursor;
+      if (!isMeta || !ownRows.has(utf8Decode(key))) hash = crc32cUpdate(crc32cUpdate(hash, key), value);
+      rows += 1;
+      bytes += key.length + value.length;
+      if (rows < rowsPerStep && bytes < bytesPerStep) continue;
+      rows = 0;
+      bytes = 0;
+      yield;
     }
-    return hash;
-  } finally {
-    view.close();
   }
+  return hash;
 }
 
 function* hashRows(job: HashJob): Steps<KvHash> {

@@ -83,34 +83,33 @@ function restoredSpansOf(backend: Backend, index: LogIndex, compactRevision: num
 
 /** Checks every page, and every key as a start does. @throws CorruptError, DiskError, BackendLockedError. */
 export async function readDatabaseFacts(ports: OfflinePorts, path: string): Promise<DatabaseFacts> {
-  const backend = await openOffline(path, true, ports, { isFlat: true, firstReader: readerFor(new IndexBuilder()) });
-  try {
-    const tables = readOnlyTablesOf(backend);
-    const membership = new ClusterMembership(tables, 1);
-    const alarms = new Alarms(tables.alarm);
-    for (const steps of [membership.load(), alarms.load()]) runAtOnce(steps);
-    const applied = new AppliedState(tables.meta);
-    if (applied.confState !== undefined) membership.adoptConfState(applied.confState);
-    const revision = newestRevision(backend);
-    // A restore writes one entry for each member.
-    const isRestored = applied.term === 1 && applied.index === membership.list().length;
-    return {
-      index: applied.index,
-      term: applied.term,
-      revision,
-      hasWrites: hasWrittenRows(backend),
-      members: membership.list(),
-      confState: membership.confState(),
-      removed: membership.removed(),
-      alarms: alarms.list(),
-      whyTooNew: whyTooNew(tables),
-      bytes: backend.size(),
-      usedBytes: backend.sizeInUse(),
-      exported: exportMarkOf(extensionTableOf(backend), applied.index),
-      extension: extensionFactsOf(extensionTableOf(backend), applied, membership),
-      ...(isRestored && { restoredSpans: restoredSpansOf(backend, applied.index, storedCompactRevision(tables.meta)) }),
-    };
-  } finally {
-    await backend.close();
-  }
+  await using backend = await openOffline(path, true, ports, {
+    isFlat: true,
+    firstReader: readerFor(new IndexBuilder()),
+  });
+  const tables = readOnlyTablesOf(backend);
+  const membership = new ClusterMembership(tables, 1);
+  const alarms = new Alarms(tables.alarm);
+  for (const steps of [membership.load(), alarms.load()]) runAtOnce(steps);
+  const applied = new AppliedState(tables.meta);
+  if (applied.confState !== undefined) membership.adoptConfState(applied.confState);
+  const revision = newestRevision(backend);
+  // A restore writes one entry for each member.
+  const isRestored = applied.term === 1 && applied.index === membership.list().length;
+  return {
+    index: applied.index,
+    term: applied.term,
+    revision,
+    hasWrites: hasWrittenRows(backend),
+    members: membership.list(),
+    confState: membership.confState(),
+    removed: membership.removed(),
+    alarms: alarms.list(),
+    whyTooNew: whyTooNew(tables),
+    bytes: backend.size(),
+    usedBytes: backend.sizeInUse(),
+    exported: exportMarkOf(extensionTableOf(backend), applied.index),
+    extension: extensionFactsOf(extensionTableOf(backend), applied, membership),
+    ...(isRestored && { restoredSpans: restoredSpansOf(backend, applied.index, storedCompactRevision(tables.meta)) }),
+  };
 }

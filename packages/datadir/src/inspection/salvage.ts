@@ -98,17 +98,13 @@ async function foreignnessOfFiles(
 
 /** Counts the writes of clients that a WAL has after its own database. @throws CorruptError, DiskError, WalError. */
 export async function countLaterWrites(databasePath: string, walDir: string, ports: OfflinePorts): Promise<number> {
-  const backend = await openOffline(databasePath, true, ports);
-  try {
-    const applied = new AppliedState(readOnlyTablesOf(backend).meta);
-    const remains = salvageWal(ports.disk, walDir);
-    const { index } = reachOf(logContentOf(remains), applied);
-    let count = 0;
-    for (const entry of remains.entriesIn(ports.disk, applied.index, index)) if (isWriteEntry(entry)) count += 1;
-    return count > 0 && (await foreignnessOfFiles(databasePath, walDir, ports)) !== undefined ? 0 : count;
-  } finally {
-    await backend.close();
-  }
+  await using backend = await openOffline(databasePath, true, ports);
+  const applied = new AppliedState(readOnlyTablesOf(backend).meta);
+  const remains = salvageWal(ports.disk, walDir);
+  const { index } = reachOf(logContentOf(remains), applied);
+  let count = 0;
+  for (const entry of remains.entriesIn(ports.disk, applied.index, index)) if (isWriteEntry(entry)) count += 1;
+  return count > 0 && (await foreignnessOfFiles(databasePath, walDir, ports)) !== undefined ? 0 : count;
 }
 
 /**

@@ -38,20 +38,16 @@ async function membersIn(
   ownId: MemberId | undefined,
   ports: OfflinePorts,
 ): Promise<readonly MemberRecord[]> {
-  const backend = await openOffline(databasePath, true, ports);
-  try {
-    const tables = readOnlyTablesOf(backend);
-    const membership = new ClusterMembership(tables, Number.POSITIVE_INFINITY);
-    runAtOnce(membership.load());
-    const appliedState = new AppliedState(tables.meta);
-    if (appliedState.confState !== undefined) membership.adoptConfState(appliedState.confState);
-    const { index, term } = appliedState;
-    const rest = await unlessDamaged(() => readWal(ports.disk, walDir, { index, term }));
-    const logged = rest && loggedMembers(rest, { membership, appliedState });
-    return logged?.some(({ id }) => id === ownId) === true ? logged : membership.list();
-  } finally {
-    await backend.close();
-  }
+  await using backend = await openOffline(databasePath, true, ports);
+  const tables = readOnlyTablesOf(backend);
+  const membership = new ClusterMembership(tables, Number.POSITIVE_INFINITY);
+  runAtOnce(membership.load());
+  const appliedState = new AppliedState(tables.meta);
+  if (appliedState.confState !== undefined) membership.adoptConfState(appliedState.confState);
+  const { index, term } = appliedState;
+  const rest = await unlessDamaged(() => readWal(ports.disk, walDir, { index, term }));
+  const logged = rest && loggedMembers(rest, { membership, appliedState });
+  return logged?.some(({ id }) => id === ownId) === true ? logged : membership.list();
 }
 
 function among(members: readonly MemberRecord[] | undefined, id: MemberId | undefined): StoredMember | undefined {

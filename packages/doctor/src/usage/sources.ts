@@ -33,29 +33,25 @@ const otherFolder = "Set TMPDIR to a writable folder with enough room.";
 
 function rowsOf(backend: Backend, signal: AbortSignal | undefined): Rows {
   return async (visit) => {
-    const tx = backend.read();
-    try {
-      const bucket = tx.bucket(utf8Encode("key"));
-      if (bucket === undefined) throw new NoUsageError("the file is a database of another program than etcd");
-      const reader = new RowReader();
-      for (let next: Uint8Array | undefined = emptyBytes; next !== undefined; await setImmediate()) {
-        signal?.throwIfAborted();
-        const from: Uint8Array = next;
-        let leftBytes = bytesPerTurn;
-        next = undefined;
-        tx.range(bucket, from, undefined, (revision, row) => {
-          const bytes = revision.length + row.length;
-          reader.read(row);
-          // A restore with a higher revision leaves a row without a key.
-          if (reader.keyEnd > reader.keyStart)
-            visit(row.subarray(reader.keyStart, reader.keyEnd), bytes, isTombstoneKey(revision));
-          leftBytes -= bytes;
-          if (leftBytes < 0) next = concatBytes([revision, Uint8Array.of(0)]);
-          return next === undefined;
-        });
-      }
-    } finally {
-      tx.close();
+    using tx = backend.read();
+    const bucket = tx.bucket(utf8Encode("key"));
+    if (bucket === undefined) throw new NoUsageError("the file is a database of another program than etcd");
+    const reader = new RowReader();
+    for (let next: Uint8Array | undefined = emptyBytes; next !== undefined; await setImmediate()) {
+      signal?.throwIfAborted();
+      const from: Uint8Array = next;
+      let leftBytes = bytesPerTurn;
+      next = undefined;
+      tx.range(bucket, from, undefined, (revision, row) => {
+        const bytes = revision.length + row.length;
+        reader.read(row);
+        // A restore with a higher revision leaves a row without a key.
+        if (reader.keyEnd > reader.keyStart)
+          visit(row.subarray(reader.keyStart, reader.keyEnd), bytes, isTombstoneKey(revision));
+        leftBytes -= bytes;
+        if (leftBytes < 0) next = concatBytes([revision, Uint8Array.of(0)]);
+        return next === undefined;
+      });
     }
   };
 }
@@ -66,7 +62,7 @@ function rowsOf(backend: Backend, signal: AbortSignal | undefined): Rows {
  * @throws NoUsageError, CorruptError, DiskError, BackendLockedError
  */
 export async function usageOfFile(path: string, options: UsageOptions): Promise<DatabaseUsage> {
-  const backend = await Backend.open(options.disk ?? new NodeDisk(), path, {
+  await using backend = await Backend.open(options.disk ?? new NodeDisk(), path, {
     clock: new NodeClock(),
     logger: silentLogger,
     pageCacheBytesMax: 4 * 2 ** 20,
@@ -75,11 +71,7 @@ export async function usageOfFile(path: string, options: UsageOptions): Promise<
     readOnly: true,
     lockWaitMs: 0,
   });
-  try {
-    return { databaseBytes: backend.size(), ...(await countUsage(rowsOf(backend, options.signal), options)) };
-  } finally {
-    await backend.close();
-  }
+  return { databaseBytes: backend.size(), ...(await countUsage(rowsOf(backend, options.signal), options)) };
 }
 
 /** A member may have its data on the same disk, so the copy takes at most half of the free space. */

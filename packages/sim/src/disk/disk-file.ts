@@ -119,4 +119,8 @@ export class SimFile implements DiskFile {
     this.#open = false;
     if (this.#inode.holder === this) this.#inode.holder = undefined;
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }
