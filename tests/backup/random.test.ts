@@ -5,7 +5,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { decodeKeyValue, type KeyValue } from "@quorate/api";
 import { keysInBackup, openTarget, type RevisionSpan } from "@quorate/backup";
-import { type LeaseId, SeededRandom, toHex, toLeaseId } from "@quorate/base";
+import { type LeaseId, SeededRandom, toLeaseId } from "@quorate/base";
 import { type Client, isTemporary } from "@quorate/client";
 import { allKeys } from "@quorate/keys";
 import { afterEach, expect, test } from "vitest";
@@ -27,7 +27,7 @@ const scope = new Scope();
 afterEach(() => scope.close());
 
 const textOf = (kvs: readonly KeyValue[]): string[] =>
-  kvs.map((kv) => [toHex(kv.key), toHex(kv.value), kv.createRevision, kv.modRevision, kv.version, kv.lease].join());
+  kvs.map((kv) => [kv.key.toHex(), kv.value.toHex(), kv.createRevision, kv.modRevision, kv.version, kv.lease].join());
 
 /** For an attempt that an election may interrupt. */
 const retried = <T>(call: () => Promise<T>): Promise<T> => waitFor("an answer", call, patient);

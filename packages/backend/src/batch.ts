@@ -1,4 +1,4 @@
-import { invariant, toHex } from "@quorate/base";
+import { invariant } from "@quorate/base";
 import { Bucket, type BucketRegistry, BucketState, missing, noSequence } from "./bucket.ts";
 import { bucketElement, keyBytesMax, valueBytesMax } from "./format.ts";
 import type { Journal } from "./journal.ts";
@@ -208,7 +208,7 @@ export class Batch extends TreeView implements BatchTx {
     const generation = this.#writer.generation;
     const root = state.root;
     if (state.generation === generation && root instanceof TreeNode && root.generation === generation) return state;
-    invariant(state.exists, "bucket does not exist", () => ({ bucket: toHex(bucket.name) }));
+    invariant(state.exists, "bucket does not exist", () => ({ bucket: bucket.name.toHex() }));
     invariant(!this.#host.readOnly, "the database is open for reading only");
     const owned = new BucketState(true, this.#writer.own(root), generation, state, true);
     this.#setState(bucket, owned);
@@ -226,7 +226,7 @@ export class Batch extends TreeView implements BatchTx {
 
   #dropTree(bucket: Bucket): void {
     const state = this.state(bucket);
-    invariant(state.exists, "bucket does not exist", () => ({ bucket: toHex(bucket.name) }));
+    invariant(state.exists, "bucket does not exist", () => ({ bucket: bucket.name.toHex() }));
     const nested: Bucket[] = [];
     this.forEachBucket((_name, inner) => nested.push(inner), bucket);
     for (const inner of nested) this.#dropTree(inner);

@@ -1,4 +1,3 @@
-import { toHex } from "@quorate/base";
 import type { TreeNode } from "./node.ts";
 import type { Page } from "./page.ts";
 
@@ -28,7 +27,7 @@ export class BucketRegistry {
 
   /** Returns the handle of the bucket `name` in `parent`. Without `parent`, it is a top-level bucket. Copies `name`. */
   handle(name: Uint8Array, parent: Bucket = this.root): Bucket {
-    const path = `${parent.id}/${toHex(name)}`;
+    const path = `${parent.id}/${name.toHex()}`;
     const known = this.#byPath.get(path);
     if (known !== undefined) return known;
     const bucket = new Bucket(this.all.length, name.slice(), parent);

@@ -1,4 +1,4 @@
-import { CorruptError, compareBytes, type Disk, type DiskFile, toHex } from "@quorate/base";
+import { CorruptError, compareBytes, type Disk, type DiskFile } from "@quorate/base";
 import { freelistFlag, type Meta, pageHeaderSize, readU32, readU64 } from "./format.ts";
 import { decodeBucket, type Page } from "./page.ts";
 import { readMeta } from "./meta.ts";
@@ -161,22 +161,22 @@ class Checker {
     let previous: Uint8Array | undefined;
     for (let i = 0; i < page.count; i++) {
       const key = page.key(i);
-      const name = `key[${i}]=(hex)${toHex(key)} on ${where}`;
+      const name = `key[${i}]=(hex)${key.toHex()} on ${where}`;
       if (i === 0 && low !== undefined) {
         const order = compareBytes(key, low);
         const wrong = order < 0 ? ">=" : order > 0 ? "equal to" : undefined;
         if (wrong !== undefined) {
-          const message = `the first ${name} needs to be ${wrong} the key in the ancestor (${toHex(low)})`;
+          const message = `the first ${name} needs to be ${wrong} the key in the ancestor (${low.toHex()})`;
           yield { page: page.id, message };
         }
       }
       if (previous !== undefined && compareBytes(key, previous) <= 0) {
-        yield { page: page.id, message: `${name} needs to be > than previous element (${toHex(previous)})` };
+        yield { page: page.id, message: `${name} needs to be > than previous element (${previous.toHex()})` };
       }
       if (high !== undefined && compareBytes(key, high) >= 0) {
         yield {
           page: page.id,
-          message: `${name} needs to be < than key of the next element in ancestor (${toHex(high)})`,
+          message: `${name} needs to be < than key of the next element in ancestor (${high.toHex()})`,
         };
       }
       previous = key;

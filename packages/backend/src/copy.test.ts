@@ -1,4 +1,4 @@
-import { AbortError, DiskError, toHex, utf8Decode } from "@quorate/base";
+import { AbortError, DiskError, utf8Decode } from "@quorate/base";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import { checkDatabase } from "./check.ts";
@@ -11,7 +11,7 @@ const key = bytes("key");
 
 function rowsOf(reader: DatabaseReader): string[] {
   const rows: string[] = [];
-  reader.range(key, new Uint8Array(0), undefined, (k, v) => void rows.push(`${toHex(k)}=${toHex(v)}`));
+  reader.range(key, new Uint8Array(0), undefined, (k, v) => void rows.push(`${k.toHex()}=${v.toHex()}`));
   return rows;
 }
 

@@ -1,4 +1,4 @@
-import { SeededRandom, toHex } from "@quorate/base";
+import { SeededRandom } from "@quorate/base";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
@@ -12,7 +12,7 @@ function stateOf(reader: DatabaseReader): string {
   let text = "";
   if (reader.bucket(name) === undefined) return text;
   reader.range(name, new Uint8Array(0), undefined, (key, value) => {
-    text += `${toHex(key)}=${value.length}:${value[0] ?? 0} `;
+    text += `${key.toHex()}=${value.length}:${value[0] ?? 0} `;
   });
   return text;
 }

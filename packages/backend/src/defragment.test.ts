@@ -1,5 +1,5 @@
 /** A defragmentation next to writers. */
-import { SeededRandom, toHex } from "@quorate/base";
+import { SeededRandom } from "@quorate/base";
 import { expect, test } from "vitest";
 import { seeds } from "../../../tests/support/scale.ts";
 import { Backend } from "./backend.ts";
@@ -76,8 +76,8 @@ test("a defragmentation gives up when the disk has no space for its rest", async
 function contentOf(batch, parent) {
   const lines = [];
   batch.forEachBucket((name, bucket) => {
-    lines.push(`bucket ${toHex(name)}`);
-    batch.range(bucket, bytes(""), undefined, (row, value) => void lines.push(`${toHex(row)}=${toHex(value)}`));
+    lines.push(`bucket ${name.toHex()}`);
+    batch.range(bucket, bytes(""), undefined, (row, value) => void lines.push(`${row.toHex()}=${value.toHex()}`));
     lines.push(contentOf(batch, bucket));
   }, parent);
   return lines.join();

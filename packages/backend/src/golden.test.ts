@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { crc32cUpdate, type Disk, SeededRandom, toHex, utf8Decode } from "@quorate/base";
+import { crc32cUpdate, type Disk, SeededRandom, utf8Decode } from "@quorate/base";
 import type { MemoryDisk } from "@quorate/base/testing";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
@@ -69,7 +69,7 @@ async function work(disk: Disk): Promise<string[]> {
     await backend.commit();
   }
   const left: string[] = [];
-  backend.batch.range(key, new Uint8Array(0), undefined, (row) => void left.push(toHex(row)));
+  backend.batch.range(key, new Uint8Array(0), undefined, (row) => void left.push(row.toHex()));
   await backend.close();
   return left;
 }
@@ -157,7 +157,7 @@ describe("databases of etcd", () => {
     backend.batch.forEachBucket((name, bucket) => {
       const rows: [string, string][] = [];
       backend.batch.range(bucket, new Uint8Array(0), undefined, (key, value) => {
-        rows.push([toHex(key), toHex(value)]);
+        rows.push([key.toHex(), value.toHex()]);
       });
       found[utf8Decode(name)] = rows;
     });

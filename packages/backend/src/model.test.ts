@@ -1,4 +1,4 @@
-import { compareBytes, SeededRandom, toHex } from "@quorate/base";
+import { compareBytes, SeededRandom } from "@quorate/base";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Backend } from "./backend.ts";
@@ -23,8 +23,8 @@ function expectSame(reader: DatabaseReader, model: Model): void {
       continue;
     }
     const found: [string, string][] = [];
-    reader.range(bucket, new Uint8Array(0), undefined, (key, value) => void found.push([toHex(key), toHex(value)]));
-    expect(found).toEqual(expected.map(([key, value]) => [key, toHex(value)]));
+    reader.range(bucket, new Uint8Array(0), undefined, (key, value) => void found.push([key.toHex(), value.toHex()]));
+    expect(found).toEqual(expected.map(([key, value]) => [key, value.toHex()]));
     expect(reader.count(bucket)).toBe(expected.length);
   }
 }
@@ -49,10 +49,10 @@ function removeSome(backend: Backend, name: Uint8Array, rows: Map<string, Uint8A
   const from = random.below(2) === 0 ? new Uint8Array(0) : someKey(random);
   backend.batch.range(bucket, from, undefined, (key) => void found.push(key.slice()), random.below(400));
   const missingKeys = Array.from({ length: random.below(4) }, () => someKey(random)).filter(
-    (key) => !rows.has(toHex(key)),
+    (key) => !rows.has(key.toHex()),
   );
   let keys = [...found.filter((_, i) => i % every === 0), ...missingKeys].sort(compareBytes);
-  for (const key of keys) rows.delete(toHex(key));
+  for (const key of keys) rows.delete(key.toHex());
   while (keys.length > 0) {
     const done = backend.batch.deleteSome(bucket, keys);
     expect(done).toBeGreaterThan(0);
@@ -74,12 +74,12 @@ function change(backend: Backend, model: Model, random: SeededRandom, changes: n
       expect(found).toBe(true);
       const key = cursor.key;
       expect(backend.batch.delete(bucket, key)).toBe(true);
-      rows.delete(toHex(key));
+      rows.delete(key.toHex());
     } else {
       const key = someKey(random);
       const value = someValue(random);
       backend.batch.put(bucket, key, value);
-      rows.set(toHex(key), value);
+      rows.set(key.toHex(), value);
     }
   }
 }
@@ -144,7 +144,7 @@ describe("random changes", () => {
       keys.push(key);
       if (i === 1000) await backend.commit();
     }
-    const sorted = [...new Map(keys.map((key) => [toHex(key), key])).values()].sort(compareBytes);
+    const sorted = [...new Map(keys.map((key) => [key.toHex(), key])).values()].sort(compareBytes);
     const bound = fc.oneof(fc.uint8Array({ maxLength: 4, max: 8 }), fc.constantFrom(...keys));
     await fc.assert(
       fc.property(bound, fc.option(bound, { nil: undefined }), fc.integer({ min: 1, max: 300 }), (from, to, limit) => {
@@ -153,16 +153,16 @@ describe("random changes", () => {
         );
         const found: Uint8Array[] = [];
         const visited = backend.batch.range(bucket, from, to, (key) => void found.push(key), limit);
-        expect(found.map(toHex)).toEqual(inside.slice(0, limit).map(toHex));
+        expect(found.map((bytes) => bytes.toHex())).toEqual(inside.slice(0, limit).map((bytes) => bytes.toHex()));
         expect(visited).toBe(Math.min(limit, inside.length));
         expect(backend.batch.count(bucket, from, to)).toBe(inside.length);
         const cursor = backend.batch.cursor(bucket);
         const next = sorted.findIndex((key) => compareBytes(key, from) >= 0);
         expect(cursor.seek(from)).toBe(next >= 0);
         if (next < 0) return;
-        expect(toHex(cursor.key)).toBe(toHex(sorted[next] as Uint8Array));
+        expect(cursor.key.toHex()).toBe((sorted[next] as Uint8Array).toHex());
         expect(cursor.prev()).toBe(next > 0);
-        if (next > 0) expect(toHex(cursor.key)).toBe(toHex(sorted[next - 1] as Uint8Array));
+        if (next > 0) expect(cursor.key.toHex()).toBe((sorted[next - 1] as Uint8Array).toHex());
       }),
       { numRuns: 500 },
     );

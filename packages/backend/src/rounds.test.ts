@@ -1,4 +1,4 @@
-import { DiskError, toHex } from "@quorate/base";
+import { DiskError } from "@quorate/base";
 import { expect, test } from "vitest";
 import { Backend } from "./backend.ts";
 import type { BackendSnapshot } from "./snapshot.ts";
@@ -19,7 +19,7 @@ async function opened(disk: Awaited<ReturnType<typeof newDisk>>): Promise<Backen
 function rowsOf(reader: DatabaseReader): Map<string, string> {
   const rows = new Map<string, string>();
   reader.range(key, new Uint8Array(0), undefined, (k, v) => {
-    rows.set(toHex(k), toHex(v));
+    rows.set(k.toHex(), v.toHex());
   });
   return rows;
 }
@@ -94,7 +94,7 @@ test("a defragmented database has all changes that were made meanwhile, and clos
   const expected = new Map<string, string>();
   const put = (name: string, value: string): void => {
     backend.batch.put(key, bytes(name), bytes(value));
-    expected.set(toHex(bytes(name)), toHex(bytes(value)));
+    expected.set(bytes(name).toHex(), bytes(value).toHex());
   };
   for (let i = 0; i < 3000; i++) put(`k${i}`, "before");
   await backend.commit();
@@ -111,7 +111,7 @@ test("a defragmented database has all changes that were made meanwhile, and clos
       put(`round ${round} turn ${i}`, "v");
       put(`k${i}`, `round ${round}`);
       backend.batch.delete(key, bytes(`k${2999 - i - round * 100}`));
-      expected.delete(toHex(bytes(`k${2999 - i - round * 100}`)));
+      expected.delete(bytes(`k${2999 - i - round * 100}`).toHex());
       // Also make changes while the last step waits for a commit.
       commits.push(backend.commit());
       await settle(1);

@@ -1,4 +1,4 @@
-import { compareBytes, invariant, toHex } from "@quorate/base";
+import { compareBytes, invariant } from "@quorate/base";
 import { Bucket, type BucketRegistry, BucketState, missing } from "./bucket.ts";
 import { TreeCursor } from "./cursor.ts";
 import type { TreeNode } from "./node.ts";
@@ -80,7 +80,7 @@ export class TreeView implements DatabaseReader {
   root(target: Bucket | Uint8Array): Page | TreeNode {
     const bucket = target instanceof Bucket ? target : this.registry.handle(target);
     const state = this.states[bucket.id] ?? this.state(bucket);
-    invariant(state.exists, "bucket does not exist", () => ({ bucket: toHex(bucket.name) }));
+    invariant(state.exists, "bucket does not exist", () => ({ bucket: bucket.name.toHex() }));
     const root = state.root;
     return typeof root === "number" ? this.store.page(root) : root;
   }

@@ -12,7 +12,6 @@ import {
   parseHexId,
   SeededRandom,
   symbolsOf,
-  toHex,
   utf8Decode,
   utf8DecodeStrictly,
   utf8Encode,
@@ -46,7 +45,7 @@ describe("bytes", () => {
   test("utf8Encode and utf8Decode agree with Buffer, also for malformed text", async () => {
     await fc.assert(
       fc.property(fc.string({ unit: "binary" }), (text) => {
-        expect(toHex(utf8Encode(text))).toBe(Buffer.from(text, "utf8").toString("hex"));
+        expect(utf8Encode(text).toHex()).toBe(Buffer.from(text, "utf8").toString("hex"));
         expect(utf8Decode(utf8Encode(text))).toBe(Buffer.from(text, "utf8").toString("utf8"));
       }),
     );

@@ -81,14 +81,7 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Formats bytes as lower-case hexadecimal. */
-export function toHex(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
-  return text;
-}
-
-/** Decodes the result of `toHex`. */
+/** Decodes hexadecimal digits. Unlike `Uint8Array.fromHex`, it does not throw for a malformed text. */
 export function fromHex(text: string): Uint8Array {
   return Uint8Array.from({ length: text.length >> 1 }, (_, at) => Number.parseInt(text.slice(2 * at, 2 * at + 2), 16));
 }

@@ -4,7 +4,6 @@ import { type Client, CompactedError, decodeKeyValue } from "@quorate/client";
 import { hexId, utf8Decode } from "@quorate/base";
 import { childrenOf, rangeOfPrefix } from "@quorate/keys";
 import type { KeyPage, ValueVersion, LiveChanges } from "./messages.ts";
-import { encodeBase64Field } from "./rows.ts";
 
 const childrenMax = 100;
 /** etcd counts the whole range for each request, so a page with many large folders ends after this time. */
@@ -36,11 +35,11 @@ export async function keyPage(
   for await (const part of childrenOf(readAndNote, prefix, from)) {
     for (const { key, isFolder } of part.children) {
       if (!utf8Decode(key.subarray(nameStart)).toLowerCase().includes(wanted)) continue;
-      if (children.length === childrenMax) return { children, next: encodeBase64Field(key), survivor };
-      children.push({ key: encodeBase64Field(key), isFolder });
+      if (children.length === childrenMax) return { children, next: key.toBase64(), survivor };
+      children.push({ key: key.toBase64(), isFolder });
     }
     if (part.next !== undefined && (children.length === childrenMax || performance.now() >= endMs))
-      return { children, next: encodeBase64Field(part.next), survivor };
+      return { children, next: part.next.toBase64(), survivor };
   }
   return { children, next: undefined, survivor };
 }
@@ -55,7 +54,7 @@ export async function versionOf(read: ReadRange, key: Uint8Array, revision: numb
   if (row === undefined) return null;
   const { value, modRevision, createRevision, version, lease } = decodeKeyValue(row);
   return {
-    value: encodeBase64Field(value),
+    value: value.toBase64(),
     modRevision,
     createRevision,
     version,
@@ -82,7 +81,7 @@ export class Feeds {
   }
 
   changesOf(prefix: Buffer): LiveChanges {
-    const name = encodeBase64Field(prefix);
+    const name = prefix.toBase64();
     const feed = this.#feeds.get(name) ?? this.#start(name, prefix);
     feed.idle.refresh();
     if (feed.error === undefined) return { count: feed.count, changes: feed.last.toReversed() };
@@ -101,7 +100,7 @@ export class Feeds {
         feed.count += events.length;
         const added = events
           .slice(-changesMax)
-          .map(({ type, kv }) => ({ type, key: encodeBase64Field(kv.key), revision: kv.modRevision }));
+          .map(({ type, kv }) => ({ type, key: kv.key.toBase64(), revision: kv.modRevision }));
         feed.last = [...feed.last, ...added].slice(-changesMax);
       }
     };

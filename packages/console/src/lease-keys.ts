@@ -1,6 +1,5 @@
 import type { LeaseId } from "@quorate/base";
 import { isQueueKey } from "@quorate/client/queue-rules";
-import { encodeBase64Field } from "./rows.ts";
 
 const keysMax = 10;
 
@@ -18,9 +17,8 @@ export class LeaseKeys {
 
   /** Takes the keys in order. */
   add(key: Uint8Array): this {
-    if (++this.count <= keysMax) this.first.push(encodeBase64Field(key));
-    if (isQueueKey({ key, lease: this.#lease }))
-      this.lockNames.add(encodeBase64Field(key.subarray(0, key.lastIndexOf(0x2f))));
+    if (++this.count <= keysMax) this.first.push(key.toBase64());
+    if (isQueueKey({ key, lease: this.#lease })) this.lockNames.add(key.subarray(0, key.lastIndexOf(0x2f)).toBase64());
     return this;
   }
 }

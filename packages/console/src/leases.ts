@@ -9,7 +9,6 @@ import { LeaseScan } from "./lease-scan.ts";
 import { LockSearch, sortedLockNames } from "./lock-search.ts";
 import { type LeasePage, type LeaseRow, type LockRow, rowsPerPage } from "./messages.ts";
 import { isPermissionDenied, rightsFreshMs, toRights, type UserRanges, type UserRights } from "./rights.ts";
-import { encodeBase64Field } from "./rows.ts";
 
 const queueMax = 10;
 const valueBytesMax = 200;
@@ -47,7 +46,7 @@ export async function readLock(client: Client, name: string): Promise<LockRow> {
   const { ttl } = holder === undefined ? { ttl: -1 } : await client.leaseTimeToLive(holder.lease, false);
   const queue = candidates.map(({ lease, value }) => ({
     lease: hexId(lease),
-    value: encodeBase64Field(value.subarray(0, valueBytesMax)),
+    value: value.subarray(0, valueBytesMax).toBase64(),
   }));
   return { name, queue, holders: holderCount(candidates), count, secondsLeft: ttl < 0 ? undefined : ttl };
 }

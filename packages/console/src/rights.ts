@@ -4,7 +4,6 @@ import { equalBytes } from "@quorate/base";
 import { type Client, prefixEnd } from "@quorate/client";
 import { KeysError, readableRanges, type RequestRange } from "@quorate/keys";
 import type { ReadableRow, Rights } from "./messages.ts";
-import { encodeBase64Field } from "./rows.ts";
 
 /** etcd writes a log entry for each question about a user or a role, so the answer is kept for this time. */
 export const rightsFreshMs = 10_000;
@@ -18,11 +17,11 @@ export interface UserRanges {
 }
 
 function readableRow({ key, rangeEnd }: RequestRange): ReadableRow {
-  const start = encodeBase64Field(key);
+  const start = key.toBase64();
   if (rangeEnd === undefined) return { kind: "key", key: start };
   if (equalBytes(rangeEnd, prefixEnd(key))) return { kind: "prefix", key: start };
   const isOpen = equalBytes(rangeEnd, Uint8Array.of(0));
-  return { kind: "range", key: start, end: isOpen ? undefined : encodeBase64Field(rangeEnd) };
+  return { kind: "range", key: start, end: isOpen ? undefined : rangeEnd.toBase64() };
 }
 
 export const toRights = ({ user, ranges }: UserRanges): Rights => ({ user, readable: ranges.map(readableRow) });

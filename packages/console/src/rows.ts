@@ -17,8 +17,6 @@ export class Refusal extends Error {}
 /** The user has not seen all that a deletion would delete, and may overrule this. */
 export class NewerWritesRefusal extends Refusal {}
 
-export const encodeBase64Field = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
-
 export function bytesOf(base64: unknown): Buffer {
   if (typeof base64 !== "string" || !/^[\w+/]*={0,2}$/.test(base64))
     throw new Refusal("a key or a value is not base64");

@@ -3,7 +3,6 @@ import type { CallerOptions, Client } from "@quorate/client";
 import { type Authorship, findAuthors } from "@quorate/doctor";
 import { historyOf, scanCostOf } from "@quorate/keys";
 import type { KeyVersions, VersionRow } from "./messages.ts";
-import { encodeBase64Field } from "./rows.ts";
 
 const versionsMax = 50;
 const bytesMax = 8 * 1024 * 1024;
@@ -42,7 +41,7 @@ export async function readKeyVersions(
     ({ type, kv }): VersionRow => ({
       revision: kv.modRevision,
       change: type === "delete" ? "deleted" : kv.version === 1 ? "created" : "updated",
-      value: encodeBase64Field(kv.value),
+      value: kv.value.toBase64(),
       authorship: authors.get(kv.modRevision) as Authorship,
     }),
   );

@@ -1,7 +1,7 @@
 /** Starts a member from a disk image, and checks what it recovers. */
 import type { LogEnd } from "@quorate/api";
 import { checkDatabase } from "@quorate/backend";
-import { emptyBytes, equalBytes, errorText, noMember, toHex, utf8Encode } from "@quorate/base";
+import { emptyBytes, equalBytes, errorText, noMember, utf8Encode } from "@quorate/base";
 import { VirtualClock } from "@quorate/base/testing";
 import type { Member } from "@quorate/member";
 import { openMember } from "@quorate/machine";
@@ -121,8 +121,8 @@ async function checkState(storage: Storage, reference: Reference, clock: Virtual
   expect(difference === undefined, () => `the database says that it is at entry ${index}, but has ${difference ?? ""}`);
   const { backend } = storage;
   backend.batch.range(backend.bucket(utf8Encode("key")), emptyBytes, undefined, (key, row) => {
-    const hex = toHex(key);
-    expect(reference.rows.get(hex) === toHex(row), () => `row ${hex} was never written`);
+    const hex = key.toHex();
+    expect(reference.rows.get(hex) === row.toHex(), () => `row ${hex} was never written`);
   });
 }
 

@@ -1,4 +1,4 @@
-import { invariant, type LogIndex, type MemberId, toHex } from "@quorate/base";
+import { invariant, type LogIndex, type MemberId } from "@quorate/base";
 import type { VirtualClock } from "@quorate/base/testing";
 import { Member, silentMemberListener } from "@quorate/member";
 import { openMember } from "@quorate/machine";
@@ -113,7 +113,7 @@ export class Reference {
     this.#rowCounts[index] = rows;
     for (const change of this.#model.changes.slice(knownChanges)) {
       const [key, row] = rowOfChange(change);
-      this.rows.set(toHex(key), toHex(row));
+      this.rows.set(key.toHex(), row.toHex());
     }
     this.#states.push(facts);
   }

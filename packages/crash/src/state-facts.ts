@@ -1,4 +1,4 @@
-import { crc32cUpdate, emptyBytes, hexId, toHex, utf8Encode } from "@quorate/base";
+import { crc32cUpdate, emptyBytes, hexId, utf8Encode } from "@quorate/base";
 import type { Storage } from "@quorate/datadir";
 import { confStateText } from "@quorate/raft";
 import { encodeMemberJson } from "@quorate/state";
@@ -65,13 +65,13 @@ function tablesOf({ backend }: Storage): string {
   const lines: string[] = [];
   for (const name of buckets) {
     batch.range(backend.bucket(utf8Encode(name)), emptyBytes, undefined, (key, value) => {
-      lines.push(`${name} ${toHex(key)} ${toHex(value)}`);
+      lines.push(`${name} ${key.toHex()} ${value.toHex()}`);
     });
   }
   const meta = backend.bucket(utf8Encode("meta"));
   for (const name of marks) {
     const value = batch.get(meta, utf8Encode(name));
-    if (value !== undefined) lines.push(`meta ${name} ${toHex(value)}`);
+    if (value !== undefined) lines.push(`meta ${name} ${value.toHex()}`);
   }
   return lines.join("\n");
 }

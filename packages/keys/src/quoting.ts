@@ -32,7 +32,7 @@ export const shortKeyText = (key: Uint8Array): string => goQuoteBytes(key.subarr
 /** Returns a key as a word for a shell. Other bytes than text need the quotes of bash and zsh. */
 export function keyWord(key: Uint8Array): string {
   const text = printableText(key);
-  return text === undefined ? `$'${toBuffer(key).toString("hex").replace(/../g, "\\x$&")}'` : shellWord(text);
+  return text === undefined ? `$'${key.toHex().replace(/../g, "\\x$&")}'` : shellWord(text);
 }
 
 /** Moves an offset back to the start of its UTF-8 character. */

@@ -1,5 +1,5 @@
 /** The command's part of `quorate init`. `init-plan.ts` has the protocol. */
-import { type DiskFile, errorText, hexId, sleepOn, toHex } from "@quorate/base";
+import { type DiskFile, errorText, hexId, sleepOn } from "@quorate/base";
 import {
   type ReportFromUrl,
   backupPath,
@@ -153,7 +153,7 @@ async function sendBackup(
     at += count;
     backup.onSent?.(at, size);
   }
-  const seal = { id, sha256: toHex(hash.digest()) };
+  const seal = { id, sha256: hash.digest().toHex() };
   return await atAll(({ url }) => callAdmin(context, url, "seal", seal, stepMs(size)));
 }
 

@@ -1,5 +1,5 @@
 /** An empty machine's part of `quorate init`. `init-plan.ts` has the protocol. */
-import { DiskError, diskReserveBytesMin, invariant, toHex } from "@quorate/base";
+import { DiskError, diskReserveBytesMin, invariant } from "@quorate/base";
 import {
   chunkHeadBytes,
   done,
@@ -130,7 +130,7 @@ export class Reservations {
     if (reservation?.id !== id || received === undefined) return overtaken;
     return await this.#change(async () => {
       this.#received = undefined;
-      if (toHex(received.hash.digest()) !== sha256) return { kind: "refused", why: "the backup has arrived damaged" };
+      if (received.hash.digest().toHex() !== sha256) return { kind: "refused", why: "the backup has arrived damaged" };
       const file = this.#ports.disk.open(receivedBackup(this.#options), "write");
       await file.sync().finally(() => file.close());
       // This fsyncs the name of the backup too.

@@ -14,7 +14,7 @@ import {
   newPutRequest,
   newTxnRequest,
 } from "@quorate/api";
-import { type LeaseId, noMember, runAtOnce, silentLogger, toHex, toLeaseId } from "@quorate/base";
+import { type LeaseId, noMember, runAtOnce, silentLogger, toLeaseId } from "@quorate/base";
 import { decodeKeyValue, MvccStore } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import * as fc from "fast-check";
@@ -108,7 +108,7 @@ class TestState {
   storedLeases(): string[] {
     const stored: string[] = [];
     this.tables.lease.range(bytes(""), undefined, (key, row) => {
-      stored.push(`${toHex(key)} ${toHex(row)}`);
+      stored.push(`${key.toHex()} ${row.toHex()}`);
       return true;
     });
     return stored;
@@ -147,7 +147,7 @@ describe("leases", () => {
     expect(state.revoke(-3n)).toMatchObject({ kind: "leaseRevoke", revision: 8 });
     const tombstones = state.rows.all.filter(({ key }) => key.length === 18);
     expect(tombstones.map(({ value }) => text(decodeKeyValue(value).key))).toEqual(["\x00", "a", "ab", "b", "\xff"]);
-    expect(tombstones.every(({ key }) => toHex(key.subarray(0, 8)) === "0000000000000008")).toBe(true);
+    expect(tombstones.every(({ key }) => key.subarray(0, 8).toHex() === "0000000000000008")).toBe(true);
     expect([state.existingKeys(), state.storedLeases()]).toEqual([["kept"], []]);
     expect(codeOf(state.revoke(-3n))).toBe("leaseNotFound");
   });

@@ -3,7 +3,7 @@
  * survive them, and apply them in the same way.
  */
 import * as api from "@quorate/api";
-import { concatBytes, SeededRandom, toHex } from "@quorate/base";
+import { concatBytes, SeededRandom } from "@quorate/base";
 import type { GrpcClient } from "@quorate/grpc";
 import type protobuf from "protobufjs";
 import { afterEach, expect, test } from "vitest";
@@ -30,7 +30,7 @@ const opsOf = ({ success, failure }: api.TxnRequest): api.RequestOp[] =>
 function mayEndEtcd(request: Uint8Array): boolean {
   const ops = opsOf(api.decodeTxnRequest(request));
   const hasOpenEnd = ({ requestDeleteRange: deletion }: api.RequestOp): boolean =>
-    deletion !== undefined && toHex(deletion.rangeEnd) === "00";
+    deletion !== undefined && deletion.rangeEnd.toHex() === "00";
   return ops.some(hasOpenEnd) && ops.some(({ requestPut }) => requestPut !== undefined);
 }
 
@@ -52,7 +52,7 @@ async function sendRandom(client: GrpcClient, random: SeededRandom): Promise<voi
 async function stateOf(client: GrpcClient): Promise<string> {
   const all = api.encodeRangeRequest({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
   const { header, kvs } = api.decodeRangeResponse((await client.call(range, all, limit)).message);
-  return [header?.revision, ...kvs.map(toHex)].join();
+  return [header?.revision, ...kvs.map((bytes) => bytes.toHex())].join();
 }
 
 let scope = new Scope();

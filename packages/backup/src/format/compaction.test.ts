@@ -1,5 +1,5 @@
 import { Backend } from "@quorate/backend";
-import { emptyBytes, SeededRandom, silentLogger, toHex, utf8Encode as bytes } from "@quorate/base";
+import { emptyBytes, SeededRandom, silentLogger, utf8Encode as bytes } from "@quorate/base";
 import { MemoryDisk, VirtualClock } from "@quorate/base/testing";
 import { MvccStore } from "@quorate/mvcc";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
@@ -13,7 +13,7 @@ const newDatabase = () =>
 
 function rowsIn({ batch }, bucket) {
   const rows = [];
-  batch.range(bucket, emptyBytes, undefined, (key, value) => void rows.push([key, value].map((one) => toHex(one))));
+  batch.range(bucket, emptyBytes, undefined, (key, value) => void rows.push([key, value].map((one) => one.toHex())));
   return rows;
 }
 
@@ -41,7 +41,7 @@ test.each([0, 1, 25_000])(
     await writeCompacted(source, copy, new AbortController().signal);
     store.compact(store.revision);
     while (store.stepCompaction(1000) !== "idle");
-    expect(rowsIn(copy, keyBucket)).toEqual(rows.all.map(({ key, value }) => [toHex(key), toHex(value)]));
+    expect(rowsIn(copy, keyBucket)).toEqual(rows.all.map(({ key, value }) => [key.toHex(), value.toHex()]));
     expect([compactedAt(copy), databaseTail(copy).last]).toEqual([store.revision, store.revision]);
     for (const name of [...others, bytes("alarm")]) expect(rowsIn(copy, name)).toEqual(rowsIn(source, name));
   },

@@ -21,7 +21,7 @@ import { CommandError, Exit } from "../io.ts";
 import type { yesOption } from "../shared-options.ts";
 import type { accessImportOptions } from "./flags.ts";
 import { confirmImport, readInput } from "./import-input.ts";
-import { base64Of, clusterLine, jsonWithList, printAll, wantsJson } from "./output.ts";
+import { clusterLine, jsonWithList, printAll, wantsJson } from "./output.ts";
 
 const countText = (count: number, noun: string): string => `${count} ${plural(count, noun)}`;
 const usersAndRoles = (users: number, roles: number): string =>
@@ -46,7 +46,7 @@ function* previewLines(c: Context, clusterId: string, { changes, kept }: AccessP
 function changeJson({ kind, ...fields }: AccessChange): object {
   if (!("permission" in fields)) return { change: kind, ...fields };
   const { permType, key, rangeEnd } = fields.permission;
-  return { change: kind, role: fields.role, permType, key: base64Of(key), rangeEnd: base64Of(rangeEnd) };
+  return { change: kind, role: fields.role, permType, key: key.toBase64(), rangeEnd: rangeEnd.toBase64() };
 }
 
 function applyAll(c: Context, auth: Auth, changes: readonly AccessChange[]): Promise<void> {

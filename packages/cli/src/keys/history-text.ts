@@ -13,7 +13,7 @@ import {
   valueText,
 } from "@quorate/keys";
 import { columnLines } from "../print/table.ts";
-import { authorTimeText, base64Of, jsonWithList } from "./output.ts";
+import { authorTimeText, jsonWithList } from "./output.ts";
 
 export type RevisionAuthors = ReadonlyMap<number, Authorship>;
 
@@ -114,8 +114,8 @@ export function historyJson({ versions, ...fields }: KeyHistory, origins: Origin
     return {
       revision: kv.modRevision,
       change: type,
-      key: base64Of(kv.key),
-      value: type === "put" ? base64Of(kv.value) : undefined,
+      key: kv.key.toBase64(),
+      value: type === "put" ? kv.value.toBase64() : undefined,
       lease: kv.lease === 0n ? undefined : leaseHex(kv.lease),
       ...originFields(origins, kv.modRevision),
       kubernetes: object && {

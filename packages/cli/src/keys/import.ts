@@ -27,7 +27,7 @@ import { badArgs, expectArguments, stepOf, withWork, keyCountText } from "../inv
 import { CommandError, Exit } from "../io.ts";
 import type { ImportContext } from "./flags.ts";
 import { confirmImport, readInput, sourceText } from "./import-input.ts";
-import { base64Of, clusterLine, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
+import { clusterLine, jsonWithList, printAll, slashWarning, wantsJson, withProgress } from "./output.ts";
 import { printedCommand, stoppedAdvice, undoCommand } from "./way-back.ts";
 
 /** The preview of a plan with more keys than this ends with a summary. */
@@ -158,11 +158,11 @@ async function askAndApply(c: ImportContext, client: Client, prefix: Uint8Array,
 function reportJson(plan: ImportPlan, applied: Applied | undefined, undo: string | undefined): Iterable<string> {
   const { clusterId, basis: revision, transactions, kept } = plan;
   const skipped = [...plan.skipped, ...(applied?.skipped ?? [])].map(({ key, why }) => ({
-    key: base64Of(key),
+    key: key.toBase64(),
     reason: why,
   }));
   const skippedKeys = new Set(skipped.map(({ key }) => key));
-  const changes = changesOf(plan).filter(({ key }) => !skippedKeys.has(base64Of(key)));
+  const changes = changesOf(plan).filter(({ key }) => !skippedKeys.has(key.toBase64()));
   const fields = {
     clusterId,
     revision,
@@ -174,9 +174,9 @@ function reportJson(plan: ImportPlan, applied: Applied | undefined, undo: string
   };
   return jsonWithList(fields, "changes", changes, ({ key, wanted, now }) => ({
     change: wanted === undefined ? "delete" : "put",
-    key: base64Of(key),
-    value: wanted && base64Of(wanted.value),
-    previousValue: now && base64Of(now.value),
+    key: key.toBase64(),
+    value: wanted?.value.toBase64(),
+    previousValue: now?.value.toBase64(),
   }));
 }
 

@@ -3,7 +3,7 @@ import { textToBytes } from "../byte-text.ts";
 import type { Context } from "../ctl/context.ts";
 import { expectArguments } from "../invocation.ts";
 import { Exit } from "../io.ts";
-import { base64Of, printAll, wantsJson } from "./output.ts";
+import { printAll, wantsJson } from "./output.ts";
 
 export async function listChildren(c: Context): Promise<number> {
   const [prefix = ""] = c.args.length === 0 ? [] : expectArguments(c.args, "one prefix");
@@ -19,7 +19,7 @@ export async function listChildren(c: Context): Promise<number> {
         "\n",
       );
     else if (children.length > 0) {
-      const items = children.map(({ key, isFolder }) => JSON.stringify({ key: base64Of(key), isFolder }));
+      const items = children.map(({ key, isFolder }) => JSON.stringify({ key: key.toBase64(), isFolder }));
       await printAll(c.io, [start, comma, items.join()]);
       start = "";
       comma = ",";

@@ -1,6 +1,6 @@
 /** How the commands for keys print. */
 import { escapeControls } from "@quorate/base";
-import { jsonText, keyText, type ReadOptions, toBuffer } from "@quorate/keys";
+import { jsonText, keyText, type ReadOptions } from "@quorate/keys";
 import type { Context } from "../ctl/context.ts";
 import { badArgs, writeOutOf } from "../invocation.ts";
 import type { Io } from "../io.ts";
@@ -21,8 +21,6 @@ export const clusterLine = ({ endpoints }: Context, clusterId: string): string =
   `Cluster ${clusterId} at ${escapeControls(endpoints.join())}`;
 
 export const authorTimeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+Z$/, "Z");
-
-export const base64Of = (bytes: Uint8Array): string => toBuffer(bytes).toString("base64");
 
 /** Prints to standard output at the pace of its reader. It returns after all was written. */
 export async function printAll(io: Io, texts: Iterable<string>, ending = ""): Promise<void> {

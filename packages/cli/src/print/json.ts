@@ -36,7 +36,7 @@ export class JsonObject {
   }
 
   bytes(name: string, value: Uint8Array): this {
-    return value.length === 0 ? this : this.always(name, `"${Buffer.from(value).toString("base64")}"`);
+    return value.length === 0 ? this : this.always(name, `"${value.toBase64()}"`);
   }
 
   object(name: string, value: JsonObject | undefined): this {

@@ -75,7 +75,7 @@ export function leaseKeepAliveJson({ header, id, ttl }: LeaseKeepAliveResponse):
 }
 
 export function leaseTimeToLiveJson({ header, id, ttl, grantedTtl, keys }: LeaseTimeToLiveResponse): JsonObject {
-  const texts = keys.map((key) => `"${Buffer.from(key).toString("base64")}"`);
+  const texts = keys.map((key) => `"${key.toBase64()}"`);
   return leaseJson(header)
     .always("id", String(id))
     .always("ttl", String(ttl))

@@ -15,7 +15,7 @@ import {
   type Operation,
   ProtoError,
 } from "@quorate/api";
-import { fromHex, toHex } from "@quorate/base";
+import { fromHex } from "@quorate/base";
 import type { ExtensionRow, ExtensionState } from "@quorate/state";
 
 const slots = { operation: 32, change: 64 } as const;
@@ -74,5 +74,5 @@ export function rowOfOperation(extension: ExtensionState, operation: KnownOperat
   const ring = kind === "change" ? readRing(extension, kind) : operationRing(extension);
   const indexes = ring.map((one) => one?.index ?? 0);
   const slot = indexes.indexOf(indexes.includes(operation.index) ? operation.index : Math.min(...indexes));
-  return { key: `${kind}:${slot}`, value: toHex(encodeOperation(operation)) };
+  return { key: `${kind}:${slot}`, value: encodeOperation(operation).toHex() };
 }

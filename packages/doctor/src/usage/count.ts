@@ -86,7 +86,7 @@ class Ranking {
   offer(keyBytes: Uint8Array, revisions: number, bytes: number): void {
     const { keys } = this;
     if (revisions <= (keys[shownKeysMax - 1]?.revisions ?? 1)) return;
-    const key = Buffer.from(keyBytes).toString("base64");
+    const key = keyBytes.toBase64();
     const at = keys.findIndex((known) => known.key === key);
     keys[at < 0 ? Math.min(keys.length, shownKeysMax - 1) : at] = { key, revisions, bytes };
     keys.sort((a, b) => b.revisions - a.revisions);

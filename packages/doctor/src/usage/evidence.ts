@@ -15,7 +15,7 @@ function evidenceOf({ total, prefixes }: Usage): string[] {
   const lines = [`the database has ${amountsText(total)}; \`quoratectl usage\` shows more`];
   for (const [at, row] of prefixes.entries()) {
     if (row.depth !== at || bytesIn(row) < childShareMin * bytesIn(prefixes[at - 1] ?? row)) break;
-    const prefix = goQuoteBytes(Buffer.from(row.prefix, "base64"));
+    const prefix = goQuoteBytes(Uint8Array.fromBase64(row.prefix));
     lines.push(`the largest prefix${at === 0 ? "" : " in it"} is ${prefix}, with ${amountsText(row)}`);
   }
   return lines;

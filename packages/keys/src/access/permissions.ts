@@ -1,7 +1,7 @@
 /** Permissions in the words of the file and of the preview. */
 import { type Permission, PermissionType } from "@quorate/api";
 import { compareBytes, emptyBytes, equalBytes } from "@quorate/base";
-import { keyText, toBuffer } from "../quoting.ts";
+import { keyText } from "../quoting.ts";
 import { allKeys, rangeOfPrefix } from "../ranges.ts";
 
 export type PermittedRange = Pick<Permission, "key" | "rangeEnd">;
@@ -10,8 +10,7 @@ export type PermittedRange = Pick<Permission, "key" | "rangeEnd">;
 export const permissionNames: readonly string[] = ["read", "write", "readwrite"];
 
 /** Equal ranges have equal IDs. */
-export const rangeId = ({ key, rangeEnd }: PermittedRange): string =>
-  `${toBuffer(key).toString("hex")} ${toBuffer(rangeEnd).toString("hex")}`;
+export const rangeId = ({ key, rangeEnd }: PermittedRange): string => `${key.toHex()} ${rangeEnd.toHex()}`;
 
 /** Returns one permission for each range, sorted. etcd can store several, and then permits what any of them does. */
 export function byRange(permissions: readonly Permission[]): Map<string, Permission> {

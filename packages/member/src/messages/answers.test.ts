@@ -1,12 +1,11 @@
 import { encodeApplyRequest, newMemberEdit } from "@quorate/api";
-import { toHex } from "@quorate/base";
 import { expect, test, vi } from "vitest";
 import { toJson } from "@quorate/datadir";
 import { MachineSet } from "../testing/site.ts";
 
 const edits = [{ ...newMemberEdit(), action: "add-learner", member: "m9", peerUrls: ["http://m9:2380"] }];
 const requests = {
-  operation: () => ({ call: "apply", request: toHex(encodeApplyRequest({ id: "op", edits })) }),
+  operation: () => ({ call: "apply", request: encodeApplyRequest({ id: "op", edits }).toHex() }),
   votes: ({ id, identity }) => ({ id, runId: identity.runId, phase: "stopping" }),
 };
 

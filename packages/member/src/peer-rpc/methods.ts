@@ -3,7 +3,7 @@
  * in `member/messages/answers.ts`, and other machines in `machine/waiting-machine.ts`.
  */
 import type { Explained, KvErrorCode } from "@quorate/api";
-import { answered, type RpcResult, fromHex, type MemberId, toHex } from "@quorate/base";
+import { answered, type RpcResult, fromHex, type MemberId } from "@quorate/base";
 import * as v from "valibot";
 import {
   boolean,
@@ -115,7 +115,10 @@ export type ResponseOf<Kind extends RpcMethod> = RpcMethods[Kind][1];
 
 const nothing: JsonSchema<Nothing> = object({});
 const aboutMember = { clusterId: id64, id: memberId };
-const hex = v.pipe(v.string(), v.transform(fromHex), v.transform(toHex));
+const hex = v.pipe(
+  v.string(),
+  v.transform((text) => fromHex(text).toHex()),
+);
 
 const schemas: { readonly [Kind in RpcMethod]: [JsonSchema<RequestOf<Kind>>, JsonSchema<ResponseOf<Kind>>] } = {
   handshake: [handshakeSchema, object({ handshake: handshakeSchema })],

@@ -12,8 +12,7 @@ export interface StoreUnderTest {
   close?(): Promise<void> | void;
 }
 
-const hex = (bytes: Uint8Array | undefined): string | undefined =>
-  bytes === undefined ? undefined : Buffer.from(bytes).toString("hex");
+const hex = (bytes: Uint8Array | undefined): string | undefined => (bytes === undefined ? undefined : bytes.toHex());
 
 function listed(rows: RowStore, from: Uint8Array, to: Uint8Array, limit: number): string[] {
   const found: string[] = [];

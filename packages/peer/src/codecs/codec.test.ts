@@ -1,4 +1,4 @@
-import { concatBytes, copyBytes, emptyBytes, type MemberId, toHex, toMemberId, utf8Encode } from "@quorate/base";
+import { concatBytes, copyBytes, emptyBytes, type MemberId, toMemberId, utf8Encode } from "@quorate/base";
 import {
   type Entry,
   encodeEntry,
@@ -37,13 +37,13 @@ function encode(encoder: FrameEncoder, messages: readonly Message[]): Uint8Array
 }
 
 /** Two messages are equal if their encodings are. */
-const wire = (message: Message): string => toHex(encodeMessage(message));
+const wire = (message: Message): string => encodeMessage(message).toHex();
 
 describe("heartbeats of streams", () => {
   test("a heartbeat on the message stream has the form of etcd 3.6", () => {
     const builder = new ChunkBuilder();
     messageEncoder.heartbeat(builder);
-    expect(toHex(framesOf(builder))).toBe("00000000000000140808100018002000280030004000500058006800");
+    expect(framesOf(builder).toHex()).toBe("00000000000000140808100018002000280030004000500058006800");
   });
 
   test.each([
@@ -59,7 +59,7 @@ describe("heartbeats of streams", () => {
   test("a heartbeat on the msgapp stream is one zero byte", () => {
     const builder = new ChunkBuilder();
     new MsgAppEncoder().heartbeat(builder);
-    expect(toHex(framesOf(builder))).toBe("00");
+    expect(framesOf(builder).toHex()).toBe("00");
   });
 });
 
@@ -114,12 +114,12 @@ describe("frames recorded from etcd 3.4.23", () => {
     decoderAt(5, got).push(fromHex(hex));
     const message = got[0] as Message;
     const entry = message.entries[0] as Entry;
-    expect({ type: entry.type, data: toHex(entry.data), commit: message.commit }).toEqual(expected);
+    expect({ type: entry.type, data: entry.data.toHex(), commit: message.commit }).toEqual(expected);
     expect([message.index, entry.index, entry.term]).toEqual([5, 6, 2]);
 
     const encoder = new MsgAppEncoder();
     encode(encoder, [messageWith({ ...message, entries: [], commit: 0 })]);
-    expect(toHex(encode(encoder, [message]))).toBe(hex.replaceAll(" ", ""));
+    expect(encode(encoder, [message]).toHex()).toBe(hex.replaceAll(" ", ""));
   });
 });
 

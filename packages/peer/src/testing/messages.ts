@@ -1,4 +1,4 @@
-import { emptyBytes, noMember, toHex, utf8Encode } from "@quorate/base";
+import { emptyBytes, noMember, utf8Encode } from "@quorate/base";
 import { encodeMessage, type Message, MessageType, newEntry } from "@quorate/raft";
 import type { TransportMember } from "./cluster.ts";
 
@@ -47,7 +47,7 @@ export function everyMessage(from: TransportMember, to: TransportMember): Messag
 
 /** Returns the encoded messages in a fixed order. */
 export function sortedBytes(messages: readonly Message[]): string[] {
-  return messages.map((message) => toHex(encodeMessage(message))).sort();
+  return messages.map((message) => encodeMessage(message).toHex()).sort();
 }
 
 /** Returns appends that follow each other and have `lengths` small entries. */

@@ -1,9 +1,9 @@
-import { hexId, invariant, type LogIndex, type MemberId, type Term, toHex } from "@quorate/base";
+import { hexId, invariant, type LogIndex, type MemberId, type Term } from "@quorate/base";
 import type { Entry, HardState } from "../index.ts";
 import type { TestNode } from "./node.ts";
 
 /** Returns the content of an entry as text, for comparisons. */
-const digest = (entry: Entry): string => `${entry.term}/${entry.type}/${toHex(entry.data)}`;
+const digest = (entry: Entry): string => `${entry.term}/${entry.type}/${entry.data.toHex()}`;
 
 /** The last known state of a member. Its numbers must not decrease. */
 interface Seen {

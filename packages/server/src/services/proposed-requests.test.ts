@@ -6,7 +6,6 @@ import {
   KVMethods,
   MaintenanceMethods,
 } from "@quorate/api";
-import { toHex } from "@quorate/base";
 import { RequestKind } from "@quorate/state";
 import { expect, test, vi } from "vitest";
 import { ServedMember } from "../testing/served-member.ts";
@@ -16,7 +15,7 @@ async function proposedFor(path: string, hex: string): Promise<string> {
   const served = await ServedMember.start();
   const propose = vi.spyOn(served.member, "propose");
   await served.call(path, Buffer.from(hex.replaceAll(" ", ""), "hex"));
-  return propose.mock.calls.map(([, body]) => toHex(body)).join();
+  return propose.mock.calls.map(([, body]) => body.toHex()).join();
 }
 
 test.each([

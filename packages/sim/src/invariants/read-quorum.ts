@@ -1,4 +1,4 @@
-import { hexId, type LogIndex, type MemberId, type Term, toHex } from "@quorate/base";
+import { hexId, type LogIndex, type MemberId, type Term } from "@quorate/base";
 import type { ConfState } from "@quorate/raft";
 import { check } from "./violation.ts";
 
@@ -42,7 +42,7 @@ export class ReadQuorum {
   onHeartbeat(leader: MemberId, term: Term, context: Uint8Array): void {
     if (context.length === 0) return;
     const { sent } = this.#heartbeatsOf(leader, term);
-    const key = toHex(context);
+    const key = context.toHex();
     this.#clock += 1;
     if (!sent.has(key)) sent.set(key, this.#clock);
   }
@@ -50,13 +50,13 @@ export class ReadQuorum {
   onEcho(from: MemberId, leader: MemberId, term: Term, context: Uint8Array): void {
     if (context.length === 0) return;
     const { sent, echoed } = this.#heartbeatsOf(leader, term);
-    const at = sent.get(toHex(context)) ?? 0;
+    const at = sent.get(context.toHex()) ?? 0;
     if (at > (echoed.get(from) ?? 0)) echoed.set(from, at);
   }
 
   /** A member requests a read index from its leader. */
   onAsk(context: Uint8Array, commit: LogIndex): void {
-    const key = toHex(context);
+    const key = context.toHex();
     this.#clock += 1;
     if (this.#asked.has(key)) return;
     if (this.#asked.size >= askedMax) this.#asked.clear();
@@ -70,7 +70,7 @@ export class ReadQuorum {
     read: { readonly context: Uint8Array; readonly index: LogIndex },
     config: ConfState,
   ): void {
-    const asked = this.#asked.get(toHex(read.context));
+    const asked = this.#asked.get(read.context.toHex());
     if (asked === undefined) return;
     check(
       read.index >= asked.commit,

@@ -1,4 +1,4 @@
-import { compareBytes, toHex } from "@quorate/base";
+import { compareBytes } from "@quorate/base";
 import { type BucketName, bucketNames, type StateTable, type Tables } from "../ports.ts";
 
 /** A table in memory. Sorts its rows at each scan. */
@@ -6,15 +6,15 @@ class MemoryTable implements StateTable {
   readonly #rows: Map<string, readonly [Uint8Array, Uint8Array]> = new Map();
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.#rows.get(toHex(key))?.[1];
+    return this.#rows.get(key.toHex())?.[1];
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    this.#rows.set(toHex(key), [key, value]);
+    this.#rows.set(key.toHex(), [key, value]);
   }
 
   delete(key: Uint8Array): void {
-    this.#rows.delete(toHex(key));
+    this.#rows.delete(key.toHex());
   }
 
   range(

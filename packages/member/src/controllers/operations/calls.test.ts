@@ -10,7 +10,7 @@ import {
   newPlan,
   ProtoError,
 } from "@quorate/api";
-import { AbortError, answered, noResponse, fromHex, hexId, noMember, timedOut, toHex } from "@quorate/base";
+import { AbortError, answered, noResponse, fromHex, hexId, noMember, timedOut } from "@quorate/base";
 import { ConfChangeType } from "@quorate/raft";
 import { memberKey, pendingKind } from "@quorate/state";
 import { describe, expect, test } from "vitest";
@@ -257,7 +257,7 @@ describe("calls about operations", () => {
     return { member, requests, operations, follow, timed, answerWith };
   }
   const withCode = (code: string): unknown => expect.objectContaining({ code });
-  const response = (state: string) => ({ response: toHex(encodeOperation({ id: "op", state })) });
+  const response = (state: string) => ({ response: encodeOperation({ id: "op", state }).toHex() });
 
   test("the leader answers an apply when its entry is applied, appends it once, and takes the first step at once", async () => {
     const { member, operations, timed } = serving();
@@ -317,10 +317,10 @@ describe("calls about operations", () => {
       undefined,
       {},
       { refusal: { code: "ofNewerRelease" } },
-      { response: toHex(encodePlan({ configuration: "c" })) },
+      { response: encodePlan({ configuration: "c" }).toHex() },
     );
     expect(await timed(operations.plan(swap))).toEqual([{ ...newPlan(), configuration: "c" }, 150]);
-    const operation = { clusterId: "c1", call: "plan", request: toHex(encodePlanRequest({ edits: swap })) };
+    const operation = { clusterId: "c1", call: "plan", request: encodePlanRequest({ edits: swap }).toHex() };
     expect(member.posts).toEqual(Array(4).fill({ to: "m2", body: { operation }, timeoutMs }));
   });
 
@@ -366,7 +366,7 @@ describe("calls about operations", () => {
     expect(await timed(operations.cancel(""))).toEqual([expect.objectContaining({ state: "cancelled" }), 100]);
     expect(member.posts).toMatchObject(
       ["", "op", "op"].map((id) => ({
-        body: { operation: { call: "cancel", request: toHex(encodeOperationRequest({ id })) } },
+        body: { operation: { call: "cancel", request: encodeOperationRequest({ id }).toHex() } },
       })),
     );
   });
@@ -481,7 +481,7 @@ describe("the history", () => {
     const leader = new ScriptedLeader("- - -");
     const { extension } = leader.stateMachine;
     extension.put("operation:0", "0a09", 1);
-    extension.put("operation:3", toHex(encodeOperation({ id: "op", index: 5 })), 1);
+    extension.put("operation:3", encodeOperation({ id: "op", index: 5 }).toHex(), 1);
     expect(storedOperations(extension)).toEqual([{ ...newOperation(), id: "op", index: 5 }]);
     expect(leader.operation).toBe(leader.operation);
   });

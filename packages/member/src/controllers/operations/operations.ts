@@ -19,7 +19,7 @@ import {
   type Operation,
   type Plan,
 } from "@quorate/api";
-import { AbortError, fromHex, noMember, type Signal, sleepOn, toHex } from "@quorate/base";
+import { AbortError, fromHex, noMember, type Signal, sleepOn } from "@quorate/base";
 import { allOperations, explainedHistory, findOperation, runningOperation, storedOperations } from "@quorate/datadir";
 import type { ForwardedAnswer, OperationCall } from "../../peer-rpc/methods.ts";
 import type { MemberContext } from "../../context.ts";
@@ -115,7 +115,7 @@ export class MemberOperations {
   async answer(call: OperationCall, request: Uint8Array): Promise<ForwardedAnswer> {
     try {
       const response = await this.#counted(() => this.#decide(call, request, undefined));
-      return response === undefined ? {} : { response: toHex(response) };
+      return response === undefined ? {} : { response: response.toHex() };
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
       const { code, reason, details, explanation = "" } = error;
@@ -167,7 +167,7 @@ export class MemberOperations {
     if (lead === localId) return await this.#decide(call, request, signal);
     const leader = membership.get(lead);
     if (leader === undefined) return undefined;
-    const forwarded = { clusterId, call, request: toHex(request) };
+    const forwarded = { clusterId, call, request: request.toHex() };
     const asked = rpc.call(leader.peerUrls, "operation", forwarded, { workMs: rpc.deadlines.firstMs });
     const result = await this.#parts.leadership.untilChange(asked);
     if (result?.kind !== "answer") return undefined;
