@@ -155,10 +155,7 @@ class Supervisor<Server extends StartedServer> {
     const ports: MemberPorts = { ...setup.ports, logger: this.#host.logger };
     const found = await (admission === undefined ? openDirectory(options, ports, cause) : openAdmitted(admission));
     if (!(found instanceof Storage)) return { kind: "no-member", directory: found };
-    let stop: (reason: MemberStopReason) => void = () => undefined;
-    const stopped = new Promise<MemberStopReason>((resolve) => {
-      stop = resolve;
-    });
+    const { promise: stopped, resolve: stop } = Promise.withResolvers<MemberStopReason>();
     const server = await setup.start({ options, storage: found, cause }, (reason) => {
       const isExiting = this.#phase?.kind === "stopping" && this.#phase.next.kind !== "restart";
       if (isExiting && reason.kind === "fatal") this.#host.report(reason);

@@ -73,17 +73,13 @@ function readyTimeoutMs({ member, config }: QuorateServer, plan: MemberPlan): nu
 export class MemberHost {
   readonly #source: string;
   readonly #emit: (event: MemberEvent) => void;
-  readonly #closed: Promise<void>;
-  #close: () => void = () => undefined;
+  readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers();
   #exit: Promise<MachineExit> = Promise.resolve({ kind: "shutdown" });
 
   /** @param source of this thread. */
   constructor(source: string, emit: (event: MemberEvent) => void) {
     this.#source = source;
     this.#emit = emit;
-    this.#closed = new Promise((resolve) => {
-      this.#close = resolve;
-    });
   }
 
   /** Resolves when the member serves. The first members of a cluster start one after the other, so none waits long. */
@@ -102,10 +98,7 @@ export class MemberHost {
       "embed/etcd.go:1",
     );
     for (const { level, message, fields } of notices) logger.log(level, message, fields);
-    let onReady: () => void = () => undefined;
-    const ready = new Promise<void>((resolve) => {
-      onReady = resolve;
-    });
+    const { promise: ready, resolve: onReady } = Promise.withResolvers<void>();
     let hasRun = false;
     this.#exit = supervise({
       ...launch.sourceOf(config, logger, {
@@ -116,7 +109,7 @@ export class MemberHost {
         startPasswordThread: () => startPasswordThread(this.#source),
       }),
       logger,
-      shutdown: this.#closed,
+      shutdown: this.#closed.promise,
       onStart: () => undefined,
       serve: (server) => {
         hasRun = true;
@@ -145,6 +138,6 @@ export class MemberHost {
   }
 
   close(): void {
-    this.#close();
+    this.#closed.resolve();
   }
 }

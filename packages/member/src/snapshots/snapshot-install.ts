@@ -43,20 +43,14 @@ export class SnapshotInstall {
   /** The batch of Raft's output that contains the snapshot. */
   readonly #ready: Ready;
   readonly #snapshot: Snapshot;
-  readonly #batchIsDurable: Promise<void>;
-  #onDurable: () => void = () => undefined;
-  #onStopped: (error: Error) => void = () => undefined;
+  readonly #batchIsDurable: PromiseWithResolvers<void> = Promise.withResolvers();
   #isStopped = false;
 
   constructor(parts: InstallParts, ready: Ready, snapshot: Snapshot) {
     this.#parts = parts;
     this.#ready = ready;
     this.#snapshot = snapshot;
-    this.#batchIsDurable = new Promise((resolve, reject) => {
-      this.#onDurable = resolve;
-      this.#onStopped = reject;
-    });
-    this.#batchIsDurable.catch(() => undefined); // It may reject before `run` waits for it.
+    this.#batchIsDurable.promise.catch(() => undefined); // It may reject before `run` waits for it.
   }
 
   /** Installs the snapshot. Rejects with an `AbortError` after `stop`. */
@@ -88,7 +82,7 @@ export class SnapshotInstall {
     this.#parts.writer.append({ ...this.#ready, mustSync: true });
     this.isRecording = false;
     this.#parts.context.schedule();
-    await this.#batchIsDurable;
+    await this.#batchIsDurable.promise;
   }
 
   #checkStopped(): void {
@@ -105,12 +99,12 @@ export class SnapshotInstall {
     const isLogFull = this.#parts.snapshots.isLogFull;
     if (!isLogFull) send(messages);
     this.delayed.push({ token, messages: isLogFull ? messages : [] });
-    if (token === this.#ready.token) this.#onDurable();
+    if (token === this.#ready.token) this.#batchIsDurable.resolve();
     return true;
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#onStopped(new AbortError("the member was stopped"));
+    this.#batchIsDurable.reject(new AbortError("the member was stopped"));
   }
 }

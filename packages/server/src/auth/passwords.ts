@@ -157,10 +157,7 @@ export class Passwords {
           "The member has no memory for more passwords that wait for their check. Try again later, and keep the token.",
       });
     }
-    let settle: Task["settle"] = () => undefined;
-    const result = new Promise<string | boolean>((resolve) => {
-      settle = resolve;
-    });
+    const { promise: result, resolve: settle } = Promise.withResolvers<string | boolean>();
     const task = { job, peer, signals: [signal], result, settle };
     this.#waiting.push(task, peer);
     this.#next();

@@ -73,10 +73,7 @@ export class Redirects {
    * would not retry a write whose connection closes.
    */
   async hold(call: Call): Promise<void> {
-    let release = (): void => undefined;
-    const released = new Promise<void>((resolve) => {
-      release = resolve;
-    });
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     const timer = this.#member.clock.startTimer(holdMs(call, this.#outage), release);
     const onOver = this.#streams.onClose(release);
     this.#held.add(release);
