@@ -1,4 +1,4 @@
-# In a clone of the repository: docker build -f deploy/Dockerfile -t quorate:0.12.0 .
+# In a clone of the repository: docker build -f deploy/Dockerfile -t quorate:0.13.0 .
 # Another base image needs node, npm, sh, env and install.
 ARG BASE=node:26-slim
 

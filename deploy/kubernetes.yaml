@@ -89,7 +89,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: quorate
-          image: quorate:0.12.0
+          image: quorate:0.13.0
           env:
             - name: POD
               valueFrom:

@@ -1,7 +1,7 @@
 // This file imports nothing, so that `--version` of the commands loads nothing else.
 
 /** The version of Quorate. */
-export const quorateVersion = "0.12.0";
+export const quorateVersion = "0.13.0";
 
 /** The oldest release with which this one forms a cluster. */
 export const oldestPeerRelease = "0.11.0";
