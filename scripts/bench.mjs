@@ -10,7 +10,7 @@ docs/internals/benchmarks.md describes the method, and what each of these measur
   --rounds N                  repeats everything N times
   --only put,txn              only these workloads
   --servers etcd-3.7,quorate  only these servers. A path such as ../old/node_modules/.bin/quorate is another build
-  --control 0.11.0            with --faults, compares with this release or commit instead of etcd-3.7. It takes a list
+  --control 0.12.0            with --faults, compares with this release or commit instead of etcd-3.7. It takes a list
   --clients 1,1000            numbers of clients for --proxy
   --members 1                 the number of voters for --large
   --keys N, --kills N, --points 10000,100000

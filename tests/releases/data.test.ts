@@ -134,6 +134,7 @@ test("there is a data directory of each release", () => {
       "911ef1ac",
       "b358a180",
       "b8a1d962",
+      "ba1cbac5",
       "bf08261d",
       "c88a8a48",
       "dd0ff02d",

@@ -4,8 +4,8 @@ import { mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot, runProgram, type Scope } from "../support/index.ts";
 
-/** The commit of 0.11.0, which is the only release with which this one must form a cluster. */
-export const previousRelease = "dd0ff02d";
+/** The commit of 0.12.0, which is the only release with which this one must form a cluster. */
+export const previousRelease = "ba1cbac5";
 
 /** Tells whether the history has the commit of a release. A shallow clone or an export lacks it. */
 export const hasRelease = (commit: string): boolean =>

@@ -12,9 +12,9 @@ import {
   withRemark,
 } from "./wire-texts.ts";
 
-// The literal texts in this file are those of 0.11.0. Its members send and expect them.
+// The literal texts in this file are those of 0.12.0. Its members send and expect them.
 
-test("the reason of an unreachable member has its connection error as in 0.11.0", () => {
+test("the reason of an unreachable member has its connection error as in 0.12.0", () => {
   const reason = "connections to it fail: lookup m1: DNS does not answer";
   expect(connectionReason(dnsTimeoutText("m1"))).toBe(reason);
   expect([reason, "it is silent"].map((reason) => connectionErrorOf({ reason }))).toEqual([
@@ -23,7 +23,7 @@ test("the reason of an unreachable member has its connection error as in 0.11.0"
   ]);
 });
 
-test("the reason of a cancelled operation has its remark as in 0.11.0", () => {
+test("the reason of a cancelled operation has its remark as in 0.12.0", () => {
   const reasons = [withRemark(cancelledReason, undefined), withRemark(cancelledReason, "m4 stays")];
   expect(reasons).toEqual(["it was cancelled", "it was cancelled; m4 stays"]);
   expect(reasons.map(hasRemark)).toEqual([false, true]);
@@ -66,6 +66,6 @@ test.each([
   [stepTexts.enterJoint(), "enter the joint configuration"],
   [stepTexts.leaveJoint([], []), "leave it"],
   [stepTexts.leaveJoint(["m1", "m2"], ["m3"]), "leave it; remove m1, m2; demote m3"],
-])("the step '%s' is described as in 0.11.0", (description, expected) => {
+])("the step '%s' is described as in 0.12.0", (description, expected) => {
   expect(description).toBe(expected);
 });

@@ -1,5 +1,5 @@
 /**
- * The sentences that are part of the protocol. Stored files contain them, and the members and commands of 0.11.0 send them
+ * The sentences that are part of the protocol. Stored files contain them, and the members and commands of 0.12.0 send them
  * without a code, or search for their words. Do not reword them.
  *
  * Only this module writes and reads them. A reader returns a code, and all decisions use that code.

@@ -4,7 +4,7 @@
 export const quorateVersion = "0.13.0";
 
 /** The oldest release with which this one forms a cluster. */
-export const oldestPeerRelease = "0.11.0";
+export const oldestPeerRelease = "0.12.0";
 
 /** Each handshake asks this, and the comparison is slow. @param release such as `0.9.0`. */
 export const isTooOld = (release: string): boolean =>

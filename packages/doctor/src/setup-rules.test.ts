@@ -21,16 +21,16 @@ test.each([
     { m3: { ...quorate, version: "3.5.1" } },
     versions("m1, m2: etcd 3.6.1", "m3: Quorate as etcd 3.5.1"),
   ],
-  ["all members run one release", { all: running("0.12.0") }, []],
+  ["all members run one release", { all: running("0.13.0") }, []],
   [
     "the releases of Quorate differ",
-    { all: running("0.12.0"), m3: running("0.11.0") },
-    versions("m1, m2: Quorate 0.12.0 as etcd 3.6.1", "m3: Quorate 0.11.0 as etcd 3.6.1"),
+    { all: running("0.13.0"), m3: running("0.12.0") },
+    versions("m1, m2: Quorate 0.13.0 as etcd 3.6.1", "m3: Quorate 0.12.0 as etcd 3.6.1"),
   ],
   [
     "a release is too old for another one",
-    { all: running("0.12.0"), m3: running("0.10.0") },
-    [{ name: "warning different-versions", steps: ["Take all members to Quorate 0.11.0 first…"] }],
+    { all: running("0.13.0"), m3: running("0.11.0") },
+    [{ name: "warning different-versions", steps: ["Take all members to Quorate 0.12.0 first…"] }],
   ],
 ])("versions: %s", check);
 

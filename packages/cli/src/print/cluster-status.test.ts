@@ -40,7 +40,7 @@ const invocation = { isBoxed: false, endpoints: ["h:1"] };
 test("next to members that are too old, the status advises their upgrade, and no replacement or recovery", () => {
   const old = { state: "fenced", fenceKind: "outdated", reason: "it is too old", revision: 9 } as const;
   const text = statusText(statusOf(false, {}, old, old), invocation);
-  expect(text).toMatch(/m2 is fenced: it is too old.\s+Take all members to Quorate 0.11.0 first.*Next: upgrade/s);
+  expect(text).toMatch(/m2 is fenced: it is too old.\s+Take all members to Quorate 0.12.0 first.*Next: upgrade/s);
   expect(text).not.toMatch(/rejoin|recover|force|remove/);
 });
 

@@ -509,10 +509,10 @@ test("a member whose release is too old is refused with one error at each peer, 
     await cluster.clock.advance(5000);
     return [leader, b].map((name) => cluster.node(name).running.identity.peer(id));
   };
-  const fence = { kind: "outdated", reason: "it runs Quorate 0.10.0, which is too old for this release" };
+  const fence = { kind: "outdated", reason: "it runs Quorate 0.11.0, which is too old for this release" };
   const refusal = { trust: "unknown", fence };
-  expect(await restartAs({ ...program, release: "0.10.0" })).toMatchObject([refusal, refusal]);
-  const error = expect.stringMatching(/too old.*to Quorate 0.11.0 first/);
+  expect(await restartAs({ ...program, release: "0.11.0" })).toMatchObject([refusal, refusal]);
+  const error = expect.stringMatching(/too old.*to Quorate 0.12.0 first/);
   expect(lines.filter((line) => line.includes("too old"))).toEqual([error, error]);
   await put("meanwhile");
   await cluster.clock.advance(1000);

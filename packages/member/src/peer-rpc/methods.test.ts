@@ -17,7 +17,7 @@ const requestOf = (json: unknown) => parseRequest(JSON.stringify(json));
 const responseOf = (kind, json: unknown) => parseResponse(kind, JSON.stringify(json))?.value;
 const handshakeOf = (release: string) => recorded(release).find(({ kind }) => kind === "card").request.card;
 
-test.each(recorded("0.11.0"))(
+test.each(recorded("0.12.0"))(
   "the question $kind of $release and its answer are read, and written again with the same fields",
   ({ request, response }) => {
     const parsed = requestOf(request);
@@ -26,7 +26,7 @@ test.each(recorded("0.11.0"))(
   },
 );
 
-test.each(["0.3.0", "0.10.0"].flatMap(recorded))(
+test.each(["0.3.0", "0.10.0", "0.11.0"].flatMap(recorded))(
   "a stored handshake of $release is read, and written again with the same fields",
   ({ request, response }) => {
     for (const card of [request.card, response.card])
@@ -34,13 +34,16 @@ test.each(["0.3.0", "0.10.0"].flatMap(recorded))(
   },
 );
 
-test("the report of a member is accepted if it passes on a handshake that 0.10.0 has stored", () => {
-  const { response } = recorded("0.11.0").find((call) => call.response.kind === "member");
-  const stored = fromJsonValue(handshakeSchema, handshakeOf("0.10.0"));
-  const report = { ...response, opposites: [JSON.parse(toJson({ handshake: stored }))] };
-  expect(outdatedSenderOf(JSON.stringify(report))).toBeUndefined();
-  expect(responseOf("report", report).divergedMembers).toEqual([{ handshake: stored }]);
-});
+test.each(["0.10.0", "0.11.0"])(
+  "the report of a member is accepted if it passes on a handshake that %s has stored",
+  (release) => {
+    const { response } = recorded("0.12.0").find((call) => call.response.kind === "member");
+    const stored = fromJsonValue(handshakeSchema, handshakeOf(release));
+    const report = { ...response, opposites: [JSON.parse(toJson({ handshake: stored }))] };
+    expect(outdatedSenderOf(JSON.stringify(report))).toBeUndefined();
+    expect(responseOf("report", report).divergedMembers).toEqual([{ handshake: stored }]);
+  },
+);
 
 const member = { clusterId: "c1", id: "a" };
 const log = { clusterId: "c1", foundedAt: 3, revision: 9, spans: [[2, 1, 9, 1, 2, 7, 5]], absent: ["b"] };
@@ -68,11 +71,12 @@ test("the joiner in the request for a report is called applicant in JSON", () =>
 
 test.each([
   ["0.10.0", {}, "it runs Quorate 0.10.0 or earlier, which is too old for this release"],
-  ["0.11.0", { release: "0.9.0" }, "it runs Quorate 0.9.0, which is too old for this release"],
-  ["0.11.0", {}, undefined],
-  ["0.11.0", { release: "0.11.1" }, undefined],
-  ["0.11.0", { release: "0.100.0" }, undefined],
-  ["0.11.0", { release: "1.0.0" }, undefined],
+  ["0.11.0", {}, "it runs Quorate 0.11.0, which is too old for this release"],
+  ["0.12.0", { release: "0.9.0" }, "it runs Quorate 0.9.0, which is too old for this release"],
+  ["0.12.0", {}, undefined],
+  ["0.12.0", { release: "0.12.1" }, undefined],
+  ["0.12.0", { release: "0.100.0" }, undefined],
+  ["0.12.0", { release: "1.0.0" }, undefined],
 ])("a handshake of %s with %j is refused because: %s", (release, changes, why) => {
   const body = JSON.stringify({ card: { ...handshakeOf(release), ...changes } });
   expect([outdatedSenderOf(body)?.why, parseRequest(body) === undefined]).toEqual([why, why !== undefined]);
@@ -86,12 +90,12 @@ test("the fences in the stored handshakes of 0.10.0 get their codes, and a code 
 });
 
 test("unknown fields are ignored, also those that have the name of a field in the code", () => {
-  const card = handshakeOf("0.11.0");
+  const card = handshakeOf("0.12.0");
   expect(requestOf({ card: { ...card, later: 1, branch: 7, runId: 7 } })).toEqual(requestOf({ card }));
 });
 
 test("unknown values of a later release count as the most cautious known one", () => {
-  const card = handshakeOf("0.11.0");
+  const card = handshakeOf("0.12.0");
   const about = { ...card.about, standing: "later", claim: "later" };
   expect(requestOf({ card: { ...card, about } }).request.receiver).toMatchObject({
     membership: "unknown",
@@ -109,7 +113,7 @@ test.each([
   ["a lineage with texts", { spans: [["1"]] }],
   ["a branch that is null", { side: null }],
 ])("a handshake with %s is refused", (_, changes) => {
-  expect(requestOf({ card: { ...handshakeOf("0.11.0"), ...changes } })).toBeUndefined();
+  expect(requestOf({ card: { ...handshakeOf("0.12.0"), ...changes } })).toBeUndefined();
 });
 
 test.each(["", "null", "[]", "{}", '{"later":{}}', '{"limits":null}'])("the request '%s' is refused", (body) => {

@@ -1,7 +1,7 @@
 /**
  * Recognizes a member whose release is too old for this one.
  *
- * Suppose that m1 is upgraded from 0.10.0, next to m2 and m3. It does not accept their handshakes, so it counts none of
+ * Suppose that m1 is upgraded from 0.11.0, next to m2 and m3. It does not accept their handshakes, so it counts none of
  * their messages. Without a word about the cause, all three would look healthy, and m1 would serve no write. Such a peer
  * must not pass as etcd either, because then nobody would check its disk.
  */

@@ -48,7 +48,7 @@ export function oldHandshake(n: number, { branch = {}, spans = commonSpans, ...m
     ...{
       ...membersOf(n)[0],
       runId: `b${n}`,
-      release: "0.11.0",
+      release: "0.12.0",
       features: [],
       serial: 1,
       zone: "",

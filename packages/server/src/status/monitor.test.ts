@@ -28,7 +28,7 @@ test.each([
         ]),
     );
     const old = who === "its leader" ? [leader, other] : [other];
-    for (const member of old) cluster.node(cluster.nameOf(member)).program.release = "0.10.0";
+    for (const member of old) cluster.node(cluster.nameOf(member)).program.release = "0.11.0";
     const name = cluster.nameOf(observer);
     cluster.kill(name);
     const post = async (url) => answered({ status: 200, bytes: views.get(url) });
