@@ -82,7 +82,7 @@ export {
 export { countLaterWrites, salvageBackup } from "./inspection/salvage.ts";
 export { loggedMemberId, storedMember } from "./inspection/stored-member.ts";
 export type { MemberObserver, RemoteMember, Sha256, StorageOptions, StoragePorts } from "./options.ts";
-export { type Feature, features, framedSnapshots, neededFeature, ownFeatures } from "./records/features.ts";
+export { type Feature, features, neededFeature, ownFeatures } from "./records/features.ts";
 export { clusterIdFor, memberIdFor, RequestIds } from "./records/ids.ts";
 export {
   boolean,

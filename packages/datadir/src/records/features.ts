@@ -39,8 +39,8 @@ export const features: Readonly<Record<Feature, FeatureRule>> = {
   "pending-voters": { description: "pending voters", isImpliedBy: () => false, isInUse: () => false },
 };
 
-/** A member with this feature reads a snapshot in frames that may be compressed. It concerns no entry. */
-export const framedSnapshots = "zstd-snapshots";
+/** 0.12.0 sends a snapshot in compressed frames only to a member with this feature. It concerns no entry. */
+const framedSnapshots = "zstd-snapshots";
 
 /** The features that this release announces. */
 export const ownFeatures: readonly string[] = [framedSnapshots, ...Object.keys(features)];

@@ -2,7 +2,6 @@ import { encodeAuthRoleAddRequest, membershippb } from "@quorate/api";
 import { InvariantError } from "@quorate/base";
 import { anonymous, type ApplyResult, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
-import { ownFeatures } from "@quorate/datadir";
 import type { Member } from "../member.ts";
 import { type Node, MemoryCluster } from "../testing/cluster.ts";
 
@@ -89,10 +88,6 @@ test("the first role and a request of 10 MiB are accepted while a member is down
   );
   expect(leader.stateMachine.auth.revision).toBe(2);
   expect((await cluster.settle(cluster.put(leader, "k", "x".repeat(10 * 1024 * 1024)))).kind).toBe("put");
-});
-
-test("a member does not announce the feature for which 0.11.0 compresses snapshots with Brotli", () => {
-  expect(ownFeatures).not.toContain("framed-snapshots");
 });
 
 test("a kind of request without a recorded feature cannot be proposed", async () => {

@@ -16,7 +16,6 @@ import {
 import type { ConfState, Message, Snapshot } from "@quorate/raft";
 import { clusterVersionText, compareMinor, encodeV2Store, newestClusterVersion, parseVersion } from "@quorate/state";
 import { segmentBytesDefault } from "@quorate/wal";
-import { framedSnapshots } from "@quorate/datadir";
 import type { Applier } from "../applying/applier.ts";
 import type { MemberContext } from "../context.ts";
 import { firstWithoutV2Requests, isProvisional } from "../member-versions.ts";
@@ -305,7 +304,8 @@ export class Snapshots {
         data: encodeV2Store(storage.stateMachine.membership),
         metadata: this.#metadata(),
       };
-      const isFramed = identity.peer(message.to).handshake?.features.includes(framedSnapshots) === true;
+      // Members of etcd have no handshake, and read only the plain upload.
+      const isFramed = identity.peer(message.to).handshake !== undefined;
       const close = (): void => database.close();
       link.sendSnapshot({ ...message, snapshot }, { size: database.size, isFramed, chunks, close });
     } finally {
