@@ -5,9 +5,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Application } from "typedoc";
-import { fail, parseArgs, root } from "./lib/run.mjs";
+import { fail, readArgs, root } from "./lib/run.mjs";
 
-const { options } = parseArgs(process.argv.slice(2), [], ["check"]);
+const { options } = readArgs(process.argv.slice(2), [], ["check"]);
 const page = "docs/reference/client-api.md";
 const head = `# Reference of @quorate/client
 

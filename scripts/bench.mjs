@@ -1,5 +1,5 @@
-// npm run bench: compares Quorate with real etcd under the same load. Bundles and starts tests/bench.
-import { becomeProgram } from "./lib/program.mjs";
+// npm run bench: compares Quorate with real etcd under the same load. Starts tests/bench.
+import { become } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 const usage = `usage: npm run bench -- [--quick] [options]
@@ -95,4 +95,4 @@ if (argv.includes("--help")) {
   process.exit(0);
 }
 if (!(await setup())) process.exit(1);
-await becomeProgram("tests/bench/main.ts", argv);
+await become("tests/bench/main.ts", argv);

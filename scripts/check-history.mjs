@@ -5,11 +5,8 @@
 //
 //   npm run check-history -- --judge revision FILE     uses only one of the two checkers: revision or search
 import { closeSync, openSync, readSync } from "node:fs";
-import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
-import { pathToFileURL } from "node:url";
-import { bundle } from "./lib/bundle.mjs";
-import { fail, parseArgs, root, since } from "./lib/run.mjs";
+import { fail, readArgs, since } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 const shownMax = 400;
@@ -38,16 +35,15 @@ function show(operation, line) {
   return text.length <= shownMax ? text : `${text.slice(0, shownMax)}…`;
 }
 
-const { options, rest } = parseArgs(process.argv.slice(2), ["judge"]);
+const { options, rest } = readArgs(process.argv.slice(2), ["judge"]);
 const { judge = "both" } = options;
 const [path, ...more] = rest;
 if (path === undefined || more.length > 0) fail("usage: npm run check-history -- [--judge revision|search] FILE");
 if (!["both", "revision", "search"].includes(judge)) fail(`--judge must be revision, search or both, not ${judge}`);
 if (!(await setup())) process.exit(2);
 
-const program = join(root, "packages/history/dist/history.mjs");
-await bundle("packages/history/src/index.ts", program);
-const { checkHistory, HistoryFormatError, parseHistory } = await import(pathToFileURL(program).href);
+// Imported late, because the setup may have linked the package just now.
+const { checkHistory, HistoryFormatError, parseHistory } = await import("@quorate/history");
 
 let recorded;
 const started = performance.now();

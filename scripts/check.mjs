@@ -4,7 +4,7 @@
 //   npm run check -- --only lint,layers
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { fail, parseArgs, root, run, since, tools } from "./lib/run.mjs";
+import { fail, readArgs, root, run, since, tools } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 const outputLinesMax = 120;
@@ -21,13 +21,13 @@ const steps = [
   { name: "names", args: [script("names.mjs")] },
   { name: "dead-code", args: [tools.knip, "--no-config-hints"] },
   { name: "format", args: [tools.biome, "check", "."] },
-  { name: "reference", args: [script("reference.mjs"), "--check"] },
+  { name: "reference", args: ["--conditions=quorate-source", script("reference/main.ts"), "--check"] },
   { name: "api", args: [script("api-reference.mjs"), "--check"] },
   { name: "documents", args: [script("documents.mjs")] },
   { name: "generated", args: [script("gen-proto.mjs"), "--check"] },
 ];
 
-const { options } = parseArgs(process.argv.slice(2), ["only"]);
+const { options } = readArgs(process.argv.slice(2), ["only"]);
 const only = typeof options["only"] === "string" ? options["only"].split(",") : steps.map(({ name }) => name);
 const unknown = only.filter((name) => !steps.some((step) => step.name === name));
 if (unknown.length > 0) fail(`no such step: ${unknown.join(", ")}; there are ${steps.map((s) => s.name).join(", ")}`);

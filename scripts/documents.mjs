@@ -4,9 +4,9 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path/posix";
 import { filesOf } from "./lib/files.mjs";
-import { fail, parseArgs, root as ownRoot } from "./lib/run.mjs";
+import { fail, readArgs, root as ownRoot } from "./lib/run.mjs";
 
-const { options } = parseArgs(process.argv.slice(2), ["root"]);
+const { options } = readArgs(process.argv.slice(2), ["root"]);
 const root = typeof options["root"] === "string" ? options["root"] : ownRoot;
 const read = (file) => readFileSync(join(root, file), "utf8").replaceAll("\r\n", "\n");
 const files = await filesOf(root);

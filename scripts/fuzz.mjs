@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { bundle } from "./lib/bundle.mjs";
 import { branchCounter } from "./lib/count-branches.mjs";
-import { fail, parseArgs, root } from "./lib/run.mjs";
+import { fail, readArgs, root } from "./lib/run.mjs";
 
 const usage = `usage: npm run fuzz -- [options]
 
@@ -22,7 +22,7 @@ if (argv.includes("--help")) {
   process.stdout.write(usage);
   process.exit(0);
 }
-const { options, rest } = parseArgs(argv, ["target", "minutes", "seed", "corpus", "replay", "missed"], ["keep"]);
+const { options, rest } = readArgs(argv, ["target", "minutes", "seed", "corpus", "replay", "missed"], ["keep"]);
 if (rest.length > 0) fail(`unexpected ${rest[0]}\n\n${usage}`);
 const minutes = Number(options["minutes"] ?? 0.1);
 if (!(minutes >= 0 && minutes < 10_000)) fail("--minutes must be a number of 0 or more");

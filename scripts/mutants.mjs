@@ -9,7 +9,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { bundle } from "./lib/bundle.mjs";
 import { planted, runTests } from "./lib/planted.mjs";
-import { fail, parseArgs, root, since } from "./lib/run.mjs";
+import { fail, readArgs, root, since } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 /**
@@ -165,7 +165,7 @@ Plants one bug at a time, and shows which checkers find it.
   --effort N           multiplies the number of seeds (default 1)
   --jobs N             checks this number of bugs at the same time (default 2)`;
 
-const { options } = parseArgs(process.argv.slice(2), ["only", "checker", "effort", "jobs"], ["first", "help"]);
+const { options } = readArgs(process.argv.slice(2), ["only", "checker", "effort", "jobs"], ["first", "help"]);
 if (options["help"] === true) {
   console.log(usage);
   process.exit(0);

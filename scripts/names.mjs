@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { filesOf } from "./lib/files.mjs";
-import { parseArgs, root } from "./lib/run.mjs";
+import { readArgs, root } from "./lib/run.mjs";
 
 /** Raft's own words, which the published client uses for something else. Neither can change. */
 const exceptions = new Map([
@@ -31,7 +31,7 @@ function namesIn(text) {
   return [...text.matchAll(declaration), ...own].map(([, name]) => name);
 }
 
-const { options } = parseArgs(process.argv.slice(2), ["root"]);
+const { options } = readArgs(process.argv.slice(2), ["root"]);
 const checkout = typeof options["root"] === "string" ? options["root"] : root;
 
 /** @type {Map<string, Set<string>>} */

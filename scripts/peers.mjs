@@ -8,7 +8,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fail, parseArgs, root, run, since } from "./lib/run.mjs";
+import { fail, readArgs, root, run, since } from "./lib/run.mjs";
 
 const modulesDir = join(root, "tests/interop/peers");
 const binDir = join(root, ".peers/bin");
@@ -134,7 +134,7 @@ async function build(peer) {
   return true;
 }
 
-const { options } = parseArgs(process.argv.slice(2), ["only"]);
+const { options } = readArgs(process.argv.slice(2), ["only"]);
 const wanted = typeof options["only"] === "string" ? options["only"].split(",") : undefined;
 const unknown = wanted?.filter((name) => !peers.some((peer) => peer.name === name)) ?? [];
 if (unknown.length > 0) {

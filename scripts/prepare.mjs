@@ -1,7 +1,6 @@
 // Builds a package. npm runs this before it packs one, and when it installs from git. `client` builds @quorate/client.
-import { becomeProgram } from "./lib/program.mjs";
-import { root } from "./lib/run.mjs";
+import { become, root } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 if (!(await setup({ forPacking: true }))) process.exit(1);
-await becomeProgram("scripts/packing/main.ts", [root, ...process.argv.slice(2)]);
+await become("scripts/packing/main.ts", [root, ...process.argv.slice(2)]);

@@ -1,8 +1,6 @@
 // npm start: starts a cluster of three members with `quorate dev`, and passes its arguments on.
-import { join } from "node:path";
-import { become } from "./lib/program.mjs";
-import { root } from "./lib/run.mjs";
+import { become } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 if (!(await setup())) process.exit(1);
-await become(join(root, "packages/cli/bin/quorate.mjs"), ["dev", ...process.argv.slice(2)]);
+await become("packages/cli/bin/quorate.mjs", ["dev", ...process.argv.slice(2)]);

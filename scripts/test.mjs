@@ -4,23 +4,23 @@
 //   npm test [-- ARGUMENTS OF VITEST]
 //   npm run test:long [-- PATH… --gate]
 //   npm run soak [-- PATH… --minutes N --part K/N --seed N --new --duration 2h]
-import { importProgram } from "./lib/program.mjs";
-import { fail, parseArgs, root, run } from "./lib/run.mjs";
+import { fail, readArgs, root, run } from "./lib/run.mjs";
 import { setup } from "./setup.mjs";
 
 if (!(await setup())) {
   console.log("0 passed, 1 failed");
   process.exit(1);
 }
-const gate = await importProgram("scripts/gate/index.ts");
+// Imported late, because it needs the installed packages.
+const gate = await import("./gate/index.ts");
 const [command, ...args] = process.argv.slice(2);
 const onShippedNode = () => ({ root, run, node: gate.nodeOfVersion(gate.shippedNode) });
 try {
   if (command === "--long") {
-    const { options, rest } = parseArgs(args, [], ["gate"]);
+    const { options, rest } = readArgs(args, [], ["gate"]);
     process.exitCode = await gate.testLong(onShippedNode(), rest, options);
   } else if (command === "--soak") {
-    const { options, rest } = parseArgs(args, ["duration", "minutes", "part", "seed"], ["new"]);
+    const { options, rest } = readArgs(args, ["duration", "minutes", "part", "seed"], ["new"]);
     process.exitCode = await gate.soak(onShippedNode(), rest, options);
   } else {
     process.exitCode = await gate.test({ root, run, node: process.execPath }, process.argv.slice(2));

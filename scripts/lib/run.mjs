@@ -1,8 +1,9 @@
 // Helpers for scripts: runs programs with a timeout, and parses the command line.
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
 
 // Each script imports this file.
 const [major, minor] = process.versions.node.split(".").map(Number);
@@ -12,7 +13,7 @@ if (major < 26 || (major === 26 && minor < 15)) {
 }
 
 /** The root of the repository. */
-export const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
+export const root = join(import.meta.dirname, "../..");
 
 /** The scripts of the installed tools, for `process.execPath`. On Windows, only a shell can start npm's wrappers. */
 export const tools = {
@@ -102,36 +103,33 @@ export function run(command, args, options = {}) {
 }
 
 /**
- * Parses `--name value`, `--name=value` and `--name`. An unknown option ends the process with 2.
+ * Runs a program in this process, as if it had been started directly. A second process could miss signals.
  *
- * @param {readonly string[]} argv
+ * @param {string} path from the root
+ * @param {readonly string[]} args
+ */
+export async function become(path, args) {
+  process.argv = [process.execPath, join(root, path), ...args];
+  await import(pathToFileURL(process.argv[1]).href);
+}
+
+/**
+ * Reads a command line with Node's `parseArgs`. An unknown option ends the process with 2, and names the known ones.
+ *
+ * @param {readonly string[]} args
  * @param {readonly string[]} valued names with a value
  * @param {readonly string[]} [bare] names without a value
  * @returns {{ options: Record<string, string | true>, rest: string[] }}
  */
-export function parseArgs(argv, valued, bare = []) {
-  /** @type {Record<string, string | true>} */
-  const options = {};
-  const rest = [];
-  for (let i = 0; i < argv.length; i++) {
-    const arg = argv[i] ?? "";
-    const match = /^--([a-z-]+)(?:=(.*))?$/s.exec(arg);
-    if (match === null) {
-      rest.push(arg);
-      continue;
-    }
-    const [, name = "", inline] = match;
-    if (bare.includes(name) && inline === undefined) {
-      options[name] = true;
-    } else if (valued.includes(name)) {
-      const value = inline ?? argv[++i];
-      if (value === undefined) fail(`--${name} needs a value`);
-      else options[name] = value;
-    } else {
-      fail(`unknown option ${arg}; known: ${[...valued, ...bare].map((n) => `--${n}`).join(" ")}`);
-    }
+export function readArgs(args, valued, bare = []) {
+  const options = Object.fromEntries(valued.map((name) => [name, { type: "string" }]));
+  const { values, positionals, tokens } = parseArgs({ args, options, strict: false, tokens: true });
+  for (const { name, value, index } of tokens.filter(({ kind }) => kind === "option")) {
+    if ((value === undefined ? bare : valued).includes(name)) continue;
+    if (valued.includes(name)) fail(`--${name} needs a value`);
+    fail(`unknown option ${args[index]}; known: ${[...valued, ...bare].map((one) => `--${one}`).join(" ")}`);
   }
-  return { options, rest };
+  return { options: { ...values }, rest: positionals };
 }
 
 /** @param {string} message @returns {never} */

@@ -1,17 +1,21 @@
-/** Writes or checks the generated tables. Arguments: the root of the repository, and `write` or `check`. */
+/**
+ * `npm run reference` writes the tables of the documents that come from tables in the code, such as flags and metrics.
+ * With `-- --check`, it only tells whether the pages are up to date.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { parseArgs } from "node:util";
 import { withTable } from "./markdown.ts";
 import { tables } from "./tables.ts";
 
-const [root = ".", mode] = process.argv.slice(2);
+const { check } = parseArgs({ options: { check: { type: "boolean" } } }).values;
 
 for (const table of tables) {
-  const path = join(root, table.page);
+  const path = join(import.meta.dirname, "../..", table.page);
   const current = readFileSync(path, "utf8").replaceAll("\r\n", "\n");
   const wanted = withTable(current, table);
   if (wanted === current) continue;
-  if (mode === "write") {
+  if (check !== true) {
     writeFileSync(path, wanted);
     console.log(`wrote the table of ${table.name} in ${table.page}`);
   } else {

@@ -1,5 +1,5 @@
-// Compares Quorate and real etcd with the same load generator. The servers alternate. scripts/bench.mjs bundles and
-// starts this program, and lists the options. docs/internals/benchmarks.md describes the method.
+// Compares Quorate and real etcd with the same load generator. The servers alternate. scripts/bench.mjs starts this
+// program, and lists the options. docs/internals/benchmarks.md describes the method.
 import { errorText } from "@quorate/base";
 import { writeFileSync } from "node:fs";
 import { cpus } from "node:os";

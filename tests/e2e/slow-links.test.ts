@@ -2,7 +2,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bundleProgram } from "../../scripts/lib/program.mjs";
 import { scopeOfTest } from "../library/support.ts";
 import { ownBinary, realBinary, waitFor } from "../support/index.ts";
 import { canHaveOwnNetwork, OwnNetwork } from "../support/own-network.ts";
@@ -20,7 +19,7 @@ async function slowMachine() {
   };
   const machine = await network.add("box");
   const ports = numbers.flatMap((number) => [10_000 * number + 2379, 10_000 * number + 2380]);
-  const relay = await bundleProgram("tests/e2e/support/slow-relay.ts");
+  const relay = `${import.meta.dirname}/support/slow-relay.ts`;
   await machine.spawn(process.execPath, relay, ...ports.map((port) => `${port + 100}:${port}`)).waitForOutput(/32380/);
   for (const port of ports) {
     const rule = `-t nat -A OUTPUT -p tcp -s 127.0.0.1 --dport ${port} -j DNAT --to 127.0.0.1:${port + 100}`;

@@ -2,15 +2,14 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { bundle } from "../../scripts/lib/bundle.mjs";
 import { planted } from "../../scripts/lib/planted.mjs";
-import { bundleProgram } from "../../scripts/lib/program.mjs";
 import mutants from "../mutants/mutants.json" with { type: "json" };
 import { cleanEnvironment, repositoryRoot } from "../support/index.ts";
 
 const simulatorSource = "packages/sim/src/bin/sim.ts";
 
 export const programs = {
-  sim: await bundleProgram(simulatorSource),
-  stories: await bundleProgram("packages/sim/src/bin/stories.ts"),
+  sim: join(repositoryRoot, simulatorSource),
+  stories: join(repositoryRoot, "packages/sim/src/bin/stories.ts"),
 };
 
 /** Returns the path of a simulator with this bug of `mutants.json`. */
@@ -45,7 +44,7 @@ export interface SimulatorCommand {
 export function runSimulator({ program = programs.sim, flags = [], args, timeoutMs }: SimulatorCommand): string[] {
   const { status, error, stdout, stderr } = spawnSync(
     process.execPath,
-    [...flags, "--enable-source-maps", program, ...args],
+    [...flags, "--conditions=quorate-source", "--enable-source-maps", program, ...args],
     {
       cwd: repositoryRoot,
       env: cleanEnvironment(),

@@ -45,8 +45,9 @@ describe("a seed", () => {
 
 test("the trace is the same with other stack sizes, garbage collection intervals and compilers", () => {
   const root = join(import.meta.dirname, "../../..");
+  const simulator = ["--conditions=quorate-source", "packages/sim/src/bin/sim.ts"];
   const play = (flags: readonly string[]): string =>
-    execFileSync(process.execPath, [...flags, "scripts/sim.mjs", "--seed", "21", "--events", "3000"], {
+    execFileSync(process.execPath, [...flags, ...simulator, "--seed", "21", "--events", "3000"], {
       cwd: root,
       encoding: "utf8",
       timeout: 60_000,
