@@ -2,7 +2,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { openTarget } from "@quorate/backup";
-import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
+import { generateX25519Identity, identityToRecipient } from "@quorate/backup/testing";
 import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
 import { buildRelease, hasRelease, previousRelease } from "../releases/program.ts";
@@ -16,7 +16,7 @@ const slow = { timeout: 240_000 };
 async function setUp(kind) {
   const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
   const operator = new Operator(scope, cluster.endpoints);
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const keyFile = join(scope.dir(), "key");
   writeFileSync(keyFile, identity);
   const target = await openTarget(operator.target, {});

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, renameSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { openTarget, verifyTarget } from "@quorate/backup";
-import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
+import { generateX25519Identity, identityToRecipient } from "@quorate/backup/testing";
 import { afterEach, expect, test, vi } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
 import { freePort, ownBinary, pause, realBinary, runProgram, Scope, ServerCluster, waitFor } from "../support/index.ts";
@@ -62,7 +62,7 @@ test.each(["plain", "encrypted"])(
   slow,
   async (kind) => {
     const { member, client, operator } = await setUp();
-    const identity = await generateIdentity();
+    const identity = await generateX25519Identity();
     const keyFile = join(scope.dir(), "key");
     const copy = scope.dir();
     writeFileSync(keyFile, identity);
@@ -139,7 +139,7 @@ test(
   slow,
   async () => {
     const { member, client, operator } = await setUp();
-    const identity = await generateIdentity();
+    const identity = await generateX25519Identity();
     const keyFile = join(scope.dir(), "key");
     writeFileSync(keyFile, identity);
     const target = await openTarget(operator.target, {}, { recipients: [await identityToRecipient(identity)] });

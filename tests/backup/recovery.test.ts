@@ -1,7 +1,7 @@
 /** The jump of the revision at `quorate recover` is no gap in the backup, unless a write before it is missing. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
+import { generateX25519Identity, identityToRecipient } from "@quorate/backup/testing";
 import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
 import { freePort, ownBinary, runProgram, Scope, ServerCluster } from "../support/index.ts";
@@ -18,7 +18,7 @@ async function setUp(kind = "plain") {
   const client = clientOf(scope, [survivor]);
   const operator = new Operator(scope, [survivor.clientUrl]);
   const address = `127.0.0.1:${await freePort()}`;
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const keyFile = join(scope.dir(), "key");
   writeFileSync(keyFile, identity);
   const encryption = kind === "plain" ? [] : ["--encrypt-to", await identityToRecipient(identity)];

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { openTarget } from "@quorate/backup";
-import { encodeChanges, generateIdentity, identityToRecipient } from "@quorate/backup/testing";
+import { encodeChanges, generateX25519Identity, identityToRecipient } from "@quorate/backup/testing";
 import { afterEach, expect, test } from "vitest";
 import { clientOf, quickElections } from "../e2e/support/operations.ts";
 import { Scope, ServerCluster, waitFor } from "../support/index.ts";
@@ -16,7 +16,7 @@ const slow = { timeout: 240_000 };
 async function setUp() {
   const cluster = await ServerCluster.start(scope, { program: "quorate", members: 1, flags: quickElections });
   const client = clientOf(scope, cluster.members);
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const keyFile = join(scope.dir(), "key");
   writeFileSync(keyFile, identity);
   const operator = new Operator(scope, cluster.endpoints);

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { decodeKeyValue } from "@quorate/api";
-import { generateIdentity, identityToRecipient } from "@quorate/backup/testing";
+import { generateX25519Identity, identityToRecipient } from "@quorate/backup/testing";
 import { connect } from "@quorate/client";
 import { expect, test } from "vitest";
 import { Operator } from "../backup/support.ts";
@@ -120,7 +120,7 @@ async function upgrade() {
   const target = rpc.translate("/var/backups/quorate");
   const backup = new Operator(scope, firstThree, target);
   const access = [`--endpoints=${firstThree.join()}`, `--credentials=${folder}/root`];
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   writeFileSync(join(folder, "backup.key"), identity);
   const args = ["backup", "run", target, ...access, `--encrypt-to=${await identityToRecipient(identity)}`];
   /** With an aged store, this can take longer than `machines.run` waits. */

@@ -1,6 +1,6 @@
 import { gunzipSync } from "node:zlib";
 import { encodeKeyValue } from "@quorate/api";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
 import { concatChunks } from "../stores/store.ts";
 import { encodeChanges } from "./events.ts";
@@ -43,7 +43,7 @@ test("two deletions of one key have different marks, and a jump has the mark tha
 });
 
 test("small encrypted segments have one size, and gunzip ignores the padding", async () => {
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const encrypter = await encrypterOf([await identityToRecipient(identity)]);
   const decrypter = await decrypterOf(identity);
   const sizes = [];

@@ -12,13 +12,19 @@ export async function encrypterOf(recipients: readonly string[]): Promise<Encryp
   const encrypter = new (await import("../backup-libraries.ts")).Encrypter();
   try {
     for (const recipient of recipients) encrypter.addRecipient(recipient);
-    return encrypter;
   } catch {
     throw new BackupError(
       "--encrypt-to is not a public key of age",
       "Such a key begins with age1. `age-keygen -y FILE` prints it for the file with the secret key.",
     );
   }
+  // The library would refuse this only when it encrypts the first segment.
+  if (new Set(recipients.map((recipient) => /^age1(tag)?pq1/.test(recipient))).size > 1)
+    throw new BackupError(
+      "--encrypt-to mixes post-quantum keys and classic keys",
+      "A classic key would undo the protection of the others. Give only keys of one kind.",
+    );
+  return encrypter;
 }
 
 /** @param identities the text that age-keygen writes. @throws BackupError */

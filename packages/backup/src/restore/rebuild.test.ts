@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { authpb, decodeKeyValue, encodeKeyValue } from "@quorate/api";
 import { ClientError, Status } from "@quorate/client";
-import { generateIdentity, identityToRecipient } from "age-encryption";
+import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { allKeys } from "@quorate/keys";
 import { mergedSegmentsMax, Merger } from "../agent/merger.ts";
@@ -268,7 +268,7 @@ test("a restore to an earlier time takes the limits of the newest snapshot, and 
 
 test("a restore to an earlier time needs the secret key of the newest snapshot, or a target without that snapshot", async () => {
   await Promise.all([snapshot(2), events(3, 3)]);
-  const [identity, other] = [await generateIdentity(), await generateIdentity()];
+  const [identity, other] = [await generateX25519Identity(), await generateX25519Identity()];
   target = await openTarget(dir, {}, { recipients: [await identityToRecipient(identity)], identities: other });
   const newest = await snapshot(3);
   expect(await exported({ revision: 2 })).toContain("could revive logins");
@@ -343,8 +343,8 @@ test("merged segments replace small ones, and a reader with an older listing fin
 });
 
 test("an encrypted target needs its secret key, and shows damage", async () => {
-  const identity = await generateIdentity();
-  const other = await generateIdentity();
+  const identity = await generateX25519Identity();
+  const other = await generateX25519Identity();
   target = await openTarget(dir, {}, { recipients: [await identityToRecipient(identity)] });
   const [, path] = await Promise.all([snapshot(2), events(3, 4)]);
   expect(await exported()).toContain("is encrypted. Name the file");

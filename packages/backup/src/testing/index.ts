@@ -1,4 +1,4 @@
-export { generateIdentity, identityToRecipient } from "age-encryption";
+export { generateX25519Identity, identityToRecipient } from "age-encryption";
 export { Retention } from "../agent/retention.ts";
 export { StoreError } from "../errors.ts";
 export { keyBucket, liveKeys, withDatabase } from "../format/database.ts";
