@@ -16,6 +16,7 @@ test.each([
   ["a large heap", 512, true, 200, 100, 0],
   ["unknown resident memory", 512, true, undefined, 1, 0],
   ["a large limit", 1024, true, 900, 100, 200],
+  ["a large limit and a small heap", 1024, true, 900, 25, 500],
   ["a light load", 4096, false, 150, 25, 30],
   ["a light load and a large heap", 4096, false, 400, 200, 200],
 ])("the growth of the heap with %s", (_, limit, isBusy, resident, heap, percent) => {

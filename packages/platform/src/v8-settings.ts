@@ -13,6 +13,11 @@ const mib = 1024 ** 2;
 const roomyBytes = 1024 * mib;
 /** Buffers count against the limit of the small heap. By default, they would cause a full collection every 20 MB. */
 const roomyGrowthPercent = 200;
+/**
+ * V8 takes the size of the young generation off that room, so a small heap would leave only 12 MB for buffers. A heap that
+ * stays this small under a load holds little garbage, and V8 collects after 64 MB of buffers in any case.
+ */
+const smallHeap = { bytesMax: 40 * mib, growthPercent: 500 } as const;
 const lightGrowthPercent = 30;
 /** A larger heap takes so long to mark that even rare collections count. */
 const lightHeapBytesMax = 64 * mib;
@@ -54,7 +59,7 @@ export interface HeapFacts {
  */
 export function heapGrowthPercent({ limitBytes, isBusy, residentBytes, heapBytes }: HeapFacts): number {
   if (!isBusy && heapBytes <= lightHeapBytesMax) return lightGrowthPercent;
-  if (limitBytes >= roomyBytes) return roomyGrowthPercent;
+  if (limitBytes >= roomyBytes) return heapBytes <= smallHeap.bytesMax ? smallHeap.growthPercent : roomyGrowthPercent;
   if (residentBytes === undefined) return 0;
   const grownBytes = residentBytes + (heapBytes * roomyGrowthPercent) / 100;
   return grownBytes <= limitBytes * 0.7 ? roomyGrowthPercent : 0;
