@@ -64,7 +64,7 @@ test("a story that loses a write gives no text to record", async () => {
   );
 });
 
-const knownIssue = "known-issues/old-machine-starts-too-early.txt";
+const knownIssue = "known-issues/second-restore-without-a-jump.txt";
 
 test("the file of a known issue is rejected under another name", async () => {
   const text = readFileSync(join(import.meta.dirname, "../../testdata", knownIssue), "utf8");
