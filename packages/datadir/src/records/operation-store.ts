@@ -15,7 +15,6 @@ import {
   type Operation,
   ProtoError,
 } from "@quorate/api";
-import { fromHex } from "@quorate/base";
 import type { ExtensionRow, ExtensionState } from "@quorate/state";
 
 const slots = { operation: 32, change: 64 } as const;
@@ -31,9 +30,9 @@ function readRing(extension: ExtensionState, kind: Kind): Ring {
   return Array.from({ length: slots[kind] }, (_, slot) => {
     const value = extension.get(`${kind}:${slot}`);
     try {
-      return value === undefined ? undefined : decodeOperation(fromHex(value));
+      return value === undefined ? undefined : decodeOperation(Uint8Array.fromHex(value));
     } catch (error) {
-      if (error instanceof ProtoError) return undefined;
+      if (error instanceof ProtoError || error instanceof SyntaxError) return undefined;
       throw error;
     }
   });
