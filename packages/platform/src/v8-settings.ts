@@ -14,8 +14,8 @@ const roomyBytes = 1024 * mib;
 /** Buffers count against the limit of the small heap. By default, they would cause a full collection every 20 MB. */
 const roomyGrowthPercent = 200;
 /**
- * V8 takes the size of the young generation off that room, so a small heap would leave only 12 MB for buffers. A heap that
- * stays this small under a load holds little garbage, and V8 collects after 64 MB of buffers in any case.
+ * With a small heap, that growth still leaves little room for the buffers of large values. So it may grow more. This costs
+ * little memory, because V8 starts a full collection after 64 MB of new buffers in any case.
  */
 const smallHeap = { bytesMax: 40 * mib, growthPercent: 500 } as const;
 const lightGrowthPercent = 30;

@@ -33,7 +33,7 @@ const saveRetryMs = 10_000;
 /** A busy leader sends one chunk in a turn. A receiver refuses a larger frame. */
 const sendChunkBytes = 1024 * 1024;
 
-/** A start reads all entries after the last snapshot. So much of them is enough for a new one, however large the memory is. */
+/** A start reads all entries after the last snapshot. So a member saves a new snapshot when they reach this size. */
 const unsavedBytesMax = 128 * 1024 * 1024;
 
 /** A log of this size is also compacted between two snapshots, in steps of this number of entries. */
@@ -366,8 +366,8 @@ export class Snapshots {
   }
 
   /**
-   * Purges, and looks at the disk, once for each segment. Between two ordinary purges, the WAL could outgrow the reserve, and
-   * a start checks all its segments.
+   * Starts a purge and checks the free space once for each new segment. Otherwise the WAL could outgrow the reserve between
+   * two periodic purges. A long WAL also delays a start, which checks all segments.
    */
   #watchGrowth(): void {
     const { options, storage } = this.#context;
