@@ -46,10 +46,10 @@ export function putUvarint(buffer: Uint8Array, at: number, value: number): numbe
 /** Returns the size of an ID as a varint. */
 export function idSize(id: bigint): number {
   scratch64[0] = id;
-  const hi = scratch32[high] as number;
-  if (hi !== 0) return Math.ceil((64 - Math.clz32(hi)) / 7);
-  const lo = scratch32[low] as number;
-  return lo < 0x80 ? 1 : Math.ceil((32 - Math.clz32(lo)) / 7);
+  // Without `| 0`, V8 discards the compiled code each time that `clz32` gets a number with its highest bit set.
+  const hi = (scratch32[high] as number) | 0;
+  const bits = hi === 0 ? 32 - Math.clz32((scratch32[low] as number) | 0) : 64 - Math.clz32(hi);
+  return bits === 0 ? 1 : Math.ceil(bits / 7);
 }
 
 /** Writes the low 64 bits of an ID as a varint at `at`, and returns its end. */
