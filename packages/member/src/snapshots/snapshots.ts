@@ -231,12 +231,20 @@ export class Snapshots {
     return compareMinor(logged, firstWithoutV2Requests) < 0 && compareMinor(version, firstWithoutV2Requests) >= 0;
   }
 
+  /** Returns how many entries before a new snapshot stay in memory for members that lag behind. */
+  #catchUpEntries(): number {
+    // A member that joins later must not receive such requests from the log.
+    if (this.#leavesV2Requests()) return 0;
+    const { snapshotCatchUpEntries, snapshotCount } = this.#context.options;
+    // Large entries cause an early snapshot. A member that lags must not need the database sooner because of it.
+    return snapshotCatchUpEntries + (this.#hasLargeEntries() ? snapshotCount : 0);
+  }
+
   async #save(index: LogIndex): Promise<void> {
     const { storage, logger, options } = this.#context;
     const metadata = this.#metadata();
     const { clusterVersion } = storage.stateMachine.membership;
-    // A member that joins later must not receive such requests from the log.
-    const catchUpEntries = this.#leavesV2Requests() ? 0 : options.snapshotCatchUpEntries;
+    const catchUpEntries = this.#catchUpEntries();
     const data = encodeV2Store(storage.stateMachine.membership);
     logger.log("info", "triggering snapshot", {
       "local-member-id": hexId(storage.memberId),
