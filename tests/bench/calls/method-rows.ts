@@ -132,7 +132,11 @@ const writeRows: readonly MethodRow[] = [
 
 const leaseRows: readonly MethodRow[] = [
   row(Lease.leaseLeases, "one lease", many),
-  row(Lease.leaseKeepAlive, "a stream for one renewal", many, { ID: keptLease }, untilFirst),
+  // etcd's proxy may not answer a new stream for a lease that it has just renewed for another one.
+  row(Lease.leaseKeepAlive, "a stream for one renewal", many, (_, { ID }) => ({ ID }), {
+    ...untilFirst,
+    prepare: (send) => grant(send),
+  }),
   row(Lease.leaseTimeToLive, "no keys", many, { ID: keptLease }),
   row(
     Lease.leaseTimeToLive,
