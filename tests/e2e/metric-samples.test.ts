@@ -40,6 +40,9 @@ const ofOneProgram = [
   /^etcd_mvcc_db_open_read_transactions/,
 ];
 
+/** A metric shows each gate, and Quorate has these two on by default. */
+const ourDefaultGates = "--feature-gates=LeaseCheckpoint=true,LeaseCheckpointPersist=true";
+
 async function samplesAt(url: string): Promise<Samples> {
   const page = await (await fetch(`${url}/metrics`)).text();
   return new Map([...page.matchAll(/^([a-z].*) (\S+)$/gm)].map(([, name, value]) => [name, Number(value)]));
@@ -66,7 +69,8 @@ async function use(url: string, prefix: string): Promise<void> {
 
 /** Returns a function that reads the samples of the leader and of one follower, with roles in the place of IDs. */
 async function usedCluster(program: string, members: number): Promise<() => Promise<Samples[]>> {
-  const cluster = await ServerCluster.start(scope, { program, members, flags: ["--election-timeout=3000"] });
+  const flags = ["--election-timeout=3000", ...(program === "quorate" ? [] : [ourDefaultGates])];
+  const cluster = await ServerCluster.start(scope, { program, members, flags });
   const { clientUrl: leader } = await cluster.leader();
   const urls = [leader, ...cluster.endpoints.filter((url) => url !== leader)];
   for (const [at, url] of urls.slice(0, 2).entries()) await use(url, `${at}/`);
