@@ -233,7 +233,7 @@ export class Snapshots {
 
   /** Returns how many entries before a new snapshot stay in memory for members that lag behind. */
   #catchUpEntries(): number {
-    // A member that joins later must not receive such requests from the log.
+    // A member that joins later must not receive requests in the v2 form from the log.
     if (this.#leavesV2Requests()) return 0;
     const { snapshotCatchUpEntries, snapshotCount } = this.#context.options;
     // Large entries cause an early snapshot. A member that lags must not need the database sooner because of it.
