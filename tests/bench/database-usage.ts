@@ -1,4 +1,5 @@
 // `npm run bench -- --usage`: the time and the peak memory of `quoratectl usage` for a database of 2 GiB.
+import { renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Backend } from "@quorate/backend";
 import { silentLogger, utf8Encode } from "@quorate/base";
@@ -6,6 +7,7 @@ import type { DatabaseUsage } from "@quorate/doctor";
 import { encodeKeyValue, noLease, revisionKey } from "@quorate/mvcc";
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import { ownBinary, runProgram, Scope, ServerCluster, type ServerMember } from "../support/index.ts";
+import { timed } from "./backup.ts";
 import { newDataDir } from "./bench-data.ts";
 
 const databaseBytes = 2 * 2 ** 30;
@@ -47,6 +49,23 @@ async function measure(source: string, argument: string, keys: number): Promise<
   return { source, keys, seconds, megabytes };
 }
 
+/** A member refuses rows that its WAL has never written, so it gets them through a restore. */
+async function restore({ name, dataDir, peerUrl }: ServerMember, path: string): Promise<void> {
+  const backup = `${dataDir}.db`;
+  renameSync(path, backup);
+  rmSync(dataDir, { recursive: true });
+  await timed(ownBinary("quorateutl"), [
+    "snapshot",
+    "restore",
+    backup,
+    "--skip-hash-check",
+    `--name=${name}`,
+    `--data-dir=${dataDir}`,
+    `--initial-cluster=${name}=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+  ]);
+}
+
 export async function runDatabaseUsage(): Promise<readonly object[]> {
   const scope = new Scope();
   try {
@@ -56,6 +75,7 @@ export async function runDatabaseUsage(): Promise<readonly object[]> {
     const path = join(member.dataDir, "member/snap/db");
     const keys = await fill(path);
     const ofFile = await measure("file", path, keys);
+    await restore(member, path);
     await member.start().waitForOutput(/ready to serve client requests/, 300_000);
     return [ofFile, await measure("member", `--endpoints=${member.clientUrl}`, keys)];
   } finally {
