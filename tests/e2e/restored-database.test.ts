@@ -134,6 +134,19 @@ describe.each(pairs)("a WAL of %s, and the restore of %s", (program, tool) => {
     await run("quorate");
     expect(await ctl("lease list")).toContain("found 1 leases");
   });
+
+  test.skipIf(isMissing)("a restored member starts after requests that have changed no key", slow, async () => {
+    const { member, restoreWhole, run, ctl, keys } = await memberOf(program, tool);
+    await restoreWhole();
+    await run(program);
+    const input = 'mod("saved") = "0"\n\nput saved 2\n\n\n';
+    expect(await ctlOk(["txn"], { endpoints: [member.clientUrl], input })).toContain("FAILURE");
+    await expect(ctl("put second 1 --lease=7")).rejects.toThrow("lease not found");
+    await member.stop();
+    expect((await utl("doctor", member.dataDir)).stdout).not.toContain("database-foreign");
+    await run("quorate");
+    expect(await keys()).toEqual(["saved"]);
+  });
 });
 
 test.for(["etcd-3.6", "the previous release"])(

@@ -57,8 +57,9 @@ export interface LogPast {
   readonly hasJump: boolean;
   readonly commit: LogIndex;
   readonly lastIndex: LogIndex;
-  /** The first entry of a client, and the first put or transaction. Infinity if there is none. */
+  /** The first entry of a client. Infinity if there is none. */
   readonly firstClientIndex: LogIndex;
+  /** The first put or transaction, but not before the first entry that would change the database. Infinity if there is none. */
   readonly firstPutIndex: LogIndex;
   /** The committed entries up to `headEntries`. */
   readonly head: ReadonlyMap<LogIndex, Pick<Span, "term" | "mark">>;

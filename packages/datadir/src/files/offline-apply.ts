@@ -1,11 +1,31 @@
 /** Applies entries to a database that no member serves. */
 import type { Backend } from "@quorate/backend";
+import { type Logger, runAtOnce } from "@quorate/base";
+import { MvccStore, type RowStore } from "@quorate/mvcc";
 import { type Entry, EntryType } from "@quorate/raft";
-import { parseRaftRequest, type StateMachine } from "@quorate/state";
+import { parseRaftRequest, StateMachine, type Tables } from "@quorate/state";
 import { replayChange } from "./older-members.ts";
 
 /** The database commits after entries of this size, so that its batch stays small. */
 const batchBytes = 16 * 1024 * 1024;
+const rowsPerStep = 100_000;
+
+/** Reads the whole state of a database. It has no limit for learners, and no quota, which decides only about responses. */
+export function loadOffline(tables: Tables, rows: RowStore, logger: Logger): StateMachine {
+  const store = new MvccStore(rows, tables.meta, { logger });
+  const options = {
+    learnersMax: Number.POSITIVE_INFINITY,
+    leaseTtlSecondsMin: 2,
+    quotaBytes: 0,
+    databaseSize: () => 0,
+  };
+  const stateMachine = new StateMachine(tables, store, options);
+  runAtOnce(stateMachine.load());
+  const job = store.restore();
+  while (!job.step(rowsPerStep));
+  runAtOnce(stateMachine.leases.attachAll(job.leasedKeys()));
+  return stateMachine;
+}
 
 /** Applies the entries that `stateMachine` lacks, and commits them. Changes of members get no row in `member history`. */
 export async function applyOffline(

@@ -123,7 +123,7 @@ function pairingAdvice(options: StorageOptions, disk: Disk): string {
 export async function checkPairing(options: StorageOptions, ports: OfflinePorts): Promise<LogIndex> {
   const paths = pathsOf(options);
   const database = await readDatabasePast(paths.databasePath, ports);
-  if (judgeLogFor(database, ports.disk, paths) === undefined) return database?.index ?? 0;
+  if ((await judgeLogFor(database, paths, ports)) === undefined) return database?.index ?? 0;
   throw new BootError(
     `--data-dir: ${paths.databasePath} comes from a restore or from another cluster, and the log in ${paths.walDir} ` +
       `was not written with it; nothing was changed; ${pairingAdvice(options, ports.disk)}`,

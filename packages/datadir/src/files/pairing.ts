@@ -1,7 +1,15 @@
 /** Gathers the facts for `foreign-log.ts`, and acts on its verdict. It reads before a start changes the files. */
 import { decodeMetadata } from "@quorate/api";
 import type { Backend } from "@quorate/backend";
-import { type Disk, InvariantError, type LogIndex, runAtOnce, silentLogger, utf8Encode } from "@quorate/base";
+import {
+  type Disk,
+  InvariantError,
+  type LogIndex,
+  parentDirectory,
+  runAtOnce,
+  silentLogger,
+  utf8Encode,
+} from "@quorate/base";
 import { checkRevisionKey, storedCompactRevision } from "@quorate/mvcc";
 import { decodeEntry, decodeHardState, type Entry, EntryType } from "@quorate/raft";
 import {
@@ -18,6 +26,7 @@ import { decodeSnapshotRecord, recordsIn, RecordType, Snapshotter } from "@quora
 import { isClientEntry } from "./client-entries.ts";
 import { newestRevision, readOnlyTablesOf, type State } from "./database.ts";
 import { extensionTableOf } from "./extension-bucket.ts";
+import { firstMissingWrite } from "./first-missing-write.ts";
 import {
   type DatabasePast,
   fitsHead,
@@ -67,16 +76,24 @@ function pastOf(backend: Backend, modifiedMs: number): DatabasePast {
   };
 }
 
-/** Reads a few rows, and takes no lock. Undefined if that fails: the caller then opens the database, and says why. */
-export async function readDatabasePast(path: string, { disk, clock }: OfflinePorts): Promise<DatabasePast | undefined> {
+/** Takes no lock. Undefined if the reading fails: the caller then opens the database, and says why. */
+async function maybeRead<T>(
+  path: string,
+  { disk, clock }: OfflinePorts,
+  read: (backend: Backend) => T,
+): Promise<T | undefined> {
   try {
     await using backend = await openOffline(path, true, { disk, clock, logger: silentLogger });
-    return pastOf(backend, disk.info(path)?.modifiedMs ?? 0);
+    return read(backend);
   } catch (error) {
     if (error instanceof InvariantError) throw error;
     return undefined;
   }
 }
+
+/** Reads a few rows. Undefined if that fails. */
+export const readDatabasePast = (path: string, ports: OfflinePorts): Promise<DatabasePast | undefined> =>
+  maybeRead(path, ports, (backend) => pastOf(backend, ports.disk.info(path)?.modifiedMs ?? 0));
 
 /** Collects `LogPast` from the records, and keeps no entry. */
 class LogScan {
@@ -168,17 +185,26 @@ function readLogPast(disk: Disk, walDir: string, snapDir: string, lastIndex: Log
   }
 }
 
-/** Returns undefined unless the log was written with another database than this one, which is in `snapDir`. */
-export function judgeLogFor(
+/** Returns undefined unless the log was written with another database than this one. */
+export async function judgeLogFor(
   database: DatabasePast | undefined,
-  disk: Disk,
-  { walDir, snapDir }: { readonly walDir: string; readonly snapDir: string },
-): Foreignness | undefined {
+  { walDir, databasePath }: { readonly walDir: string; readonly databasePath: string },
+  ports: OfflinePorts,
+): Promise<Foreignness | undefined> {
   if (database === undefined || database.index === 0) return undefined;
+  const { disk } = ports;
+  const snapDir = parentDirectory(databasePath);
   const head = readLogPast(disk, walDir, snapDir, headEntries);
   if (head === undefined || fitsHead(database, head)) return undefined;
   const log = readLogPast(disk, walDir, snapDir, Number.POSITIVE_INFINITY);
-  return log && foreignnessOf(database, log);
+  if (log === undefined) return undefined;
+  const verdictWith = (firstPutIndex: LogIndex): Foreignness | undefined =>
+    foreignnessOf(database, { ...log, firstPutIndex });
+  const verdict = foreignnessOf(database, log);
+  // The dry run reads all keys, so it runs only if the verdict depends on it.
+  if (verdict === verdictWith(Number.POSITIVE_INFINITY)) return verdict;
+  const missing = await maybeRead(databasePath, ports, (backend) => firstMissingWrite(backend, disk, walDir));
+  return verdictWith(Math.max(log.firstPutIndex, missing ?? 0));
 }
 
 /** Tells whether a restore has written the log in `walDir`, and no leader has added to it. */

@@ -147,7 +147,7 @@ export async function inspectDirectory(
   let databasePath = `${snapshotter.directory}/db`;
   let found = await attempt(() => readDatabaseFacts(ports, databasePath));
   const past = isUnreadable(found) ? undefined : await readDatabasePast(databasePath, ports);
-  if (judgeLogFor(past, disk, { walDir, snapDir: snapshotter.directory }) !== undefined) {
+  if ((await judgeLogFor(past, { walDir, databasePath }, ports)) !== undefined) {
     const text = `${databasePath} comes from a restore or from another cluster, and the WAL in ${walDir} was not written with it`;
     found = { problem: "foreign", text };
   }

@@ -1,14 +1,13 @@
 /** Makes a backup from what is left of a member: a database, a log, or both. It changes neither of them. */
-import { type ClusterId, type LogIndex, parentDirectory, runAtOnce, syncParent, toClusterId } from "@quorate/base";
-import { MvccStore } from "@quorate/mvcc";
+import { type ClusterId, type LogIndex, syncParent, toClusterId } from "@quorate/base";
 import type { Entry } from "@quorate/raft";
-import { AppliedState, StateMachine, storedExtensionRows } from "@quorate/state";
+import { AppliedState, storedExtensionRows } from "@quorate/state";
 import { WalSalvage, salvageWal } from "@quorate/wal";
 import { isWriteEntry } from "../files/client-entries.ts";
 import { readOnlyTablesOf, rowsOf, tablesOf } from "../files/database.ts";
 import { extensionTableOf, openExtensionState } from "../files/extension-bucket.ts";
 import type { Foreignness } from "../files/foreign-log.ts";
-import { applyOffline } from "../files/offline-apply.ts";
+import { applyOffline, loadOffline } from "../files/offline-apply.ts";
 import { type OfflinePorts, openOffline } from "../files/offline.ts";
 import { judgeLogFor, readDatabasePast } from "../files/pairing.ts";
 import { finishOwn, removeOwn } from "../files/removing.ts";
@@ -39,8 +38,6 @@ export interface Salvaged {
   readonly isRestoredAgain: boolean;
 }
 
-const rowsPerStep = 100_000;
-
 /**
  * Applies entries to the database at `path`, and returns its revision.
  *
@@ -55,20 +52,7 @@ async function replay(
 ): Promise<number> {
   const backend = await openOffline(path, false, ports);
   try {
-    const tables = tablesOf(backend);
-    const store = new MvccStore(rowsOf(backend), tables.meta, { logger: ports.logger });
-    // A restore replaces the members, and the quota decides only about responses.
-    const options = {
-      learnersMax: Number.POSITIVE_INFINITY,
-      leaseTtlSecondsMin: 2,
-      quotaBytes: 0,
-      databaseSize: () => 0,
-    };
-    const stateMachine = new StateMachine(tables, store, options);
-    runAtOnce(stateMachine.load());
-    const job = store.restore();
-    while (!job.step(rowsPerStep));
-    runAtOnce(stateMachine.leases.attachAll(job.leasedKeys()));
+    const stateMachine = loadOffline(tablesOf(backend), rowsOf(backend), ports.logger);
     if (clusterId !== undefined) {
       const settings = restoredSettingRows(storedExtensionRows(extensionTableOf(backend)));
       const { index, term } = stateMachine.appliedState;
@@ -81,7 +65,7 @@ async function replay(
       for (const { key, value, rank } of settings) stateMachine.extension.put(key, value, rank);
     }
     await applyOffline(backend, stateMachine, entries);
-    return jumps ? await raiseRevision(backend, stateMachine) : store.revision;
+    return jumps ? await raiseRevision(backend, stateMachine) : stateMachine.store.revision;
   } finally {
     await backend.close();
   }
@@ -93,7 +77,7 @@ async function foreignnessOfFiles(
   ports: OfflinePorts,
 ): Promise<Foreignness | undefined> {
   const database = await readDatabasePast(databasePath, ports);
-  return judgeLogFor(database, ports.disk, { walDir, snapDir: parentDirectory(databasePath) });
+  return await judgeLogFor(database, { walDir, databasePath }, ports);
 }
 
 /** Counts the writes of clients that a WAL has after its own database. @throws CorruptError, DiskError, WalError. */
