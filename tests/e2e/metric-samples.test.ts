@@ -40,8 +40,8 @@ const ofOneProgram = [
   /^etcd_mvcc_db_open_read_transactions/,
 ];
 
-/** A metric shows each gate, and Quorate has these two on by default. */
-const ourDefaultGates = "--feature-gates=LeaseCheckpoint=true,LeaseCheckpointPersist=true";
+/** A metric shows each gate, and Quorate has this one on by default. */
+const ourDefaultGates = "--feature-gates=LeaseCheckpoint=true";
 
 async function samplesAt(url: string): Promise<Samples> {
   const page = await (await fetch(`${url}/metrics`)).text();

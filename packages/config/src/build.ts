@@ -64,7 +64,7 @@ function gates(v: FlagValues): Record<FeatureGate, boolean> {
   const given = v.featureGates;
   const result = new Map(featureGates);
   // Such flags may be shared with members of etcd, so they mean the same as there.
-  if (chosenCheckpoints(v) !== undefined) result.set("LeaseCheckpoint", false).set("LeaseCheckpointPersist", false);
+  if (chosenCheckpoints(v) !== undefined) result.set("LeaseCheckpoint", false);
   for (const [stage, members] of stageGates) {
     result.set(stage, given.get(stage) === true);
     if (given.get(stage) !== true) continue;

@@ -80,7 +80,7 @@ describe("the configuration", () => {
   const olderGate = "--experimental-enable-lease-checkpoint";
 
   test.each([
-    [[], [true, true, false]],
+    [[], [true, false, false]],
     [["--feature-gates=LeaseCheckpoint=false"], [false, false, false]],
     [["--feature-gates=LeaseCheckpointPersist=false"], [true, false, false]],
     [["--feature-gates=LeaseCheckpointPersist=true"], [true, true, false]],

@@ -118,7 +118,7 @@ export const featureGates: ReadonlyMap<string, boolean> = new Map([
   ["CompactHashCheck", false],
   ["TxnModeWriteWithSharedBuffer", true],
   ["LeaseCheckpoint", true],
-  ["LeaseCheckpointPersist", true],
+  ["LeaseCheckpointPersist", false],
   ["SetMemberLocalAddr", false],
 ]);
 

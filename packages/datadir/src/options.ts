@@ -1,5 +1,5 @@
 import type { CallPeer, Clock, Disk, Logger, MemberId, MemorySizes, Random, Scheduler } from "@quorate/base";
-import type { ExtensionRow, RaftRequest } from "@quorate/state";
+import type { CheckpointStorage, ExtensionRow, RaftRequest } from "@quorate/state";
 
 /** The settings of a member that its files depend on. Durations are in milliseconds, sizes in bytes. */
 export interface StorageOptions {
@@ -38,8 +38,8 @@ export interface StorageOptions {
   /** A deletion of more keys takes several turns of the loop. Default: 1,000. */
   readonly keysAtOnce?: number;
   readonly learnersMax: number;
-  /** Members keep this time after a restart also if the cluster version is below 3.6. Default: false. */
-  readonly leaseCheckpointPersist?: boolean;
+  /** Default: `never`. */
+  readonly leaseCheckpointStorage?: CheckpointStorage;
   /** The version that this member reports, for example `3.6.14`. */
   readonly serverVersion: string;
   /** Removes all other members before the start, because they are lost. */

@@ -16,6 +16,7 @@ import {
 } from "@quorate/api";
 import { type LeaseId, noMember, runAtOnce, silentLogger, toLeaseId } from "@quorate/base";
 import { decodeKeyValue, MvccStore } from "@quorate/mvcc";
+import type { CheckpointStorage } from "./leases.ts";
 import { MemoryMeta, MemoryRows } from "@quorate/mvcc/conformance";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -36,11 +37,11 @@ class TestState {
   readonly meta = new MemoryMeta();
   stateMachine: StateMachine;
   databaseBytes = 0;
-  readonly #persistCheckpoints: boolean;
+  checkpointStorage: CheckpointStorage | undefined;
   #index = 0;
 
-  constructor(persistCheckpoints = false) {
-    this.#persistCheckpoints = persistCheckpoints;
+  constructor(checkpointStorage?: CheckpointStorage) {
+    this.checkpointStorage = checkpointStorage;
     this.stateMachine = this.#start();
   }
 
@@ -49,7 +50,7 @@ class TestState {
     const stateMachine = new StateMachine(this.tables, store, {
       learnersMax: 1,
       leaseTtlSecondsMin: 2,
-      persistCheckpoints: this.#persistCheckpoints,
+      leaseCheckpointStorage: this.checkpointStorage,
       quotaBytes: 1000,
       databaseSize: () => this.databaseBytes,
     });
@@ -191,8 +192,24 @@ describe("leases", () => {
     expect(state.keysOf(1n)).toEqual([key]);
   });
 
-  test("a checkpoint survives a restart if the cluster version is 3.6", () => {
-    const state = new TestState();
+  test("by default, a checkpoint stays in memory, and a start removes the stored ones", () => {
+    const state = new TestState("always");
+    state.stateMachine.membership.setClusterVersion("3.6.0");
+    state.grant(1n, 60);
+    const withoutCheckpoint = state.storedLeases();
+    state.checkpoint(1n, 30);
+    expect(state.storedLeases()).not.toEqual(withoutCheckpoint);
+    state.checkpointStorage = undefined;
+    state.restart();
+    expect(state.stateMachine.leases.list()).toMatchObject([{ ttlSeconds: 60, remainingTtlSeconds: 0 }]);
+    expect(state.storedLeases()).toEqual(withoutCheckpoint);
+    state.checkpoint(1n, 20);
+    expect(state.stateMachine.leases.list()).toMatchObject([{ remainingTtlSeconds: 20 }]);
+    expect(state.storedLeases()).toEqual(withoutCheckpoint);
+  });
+
+  test("with from-3.6, a checkpoint survives a restart if the cluster version is 3.6", () => {
+    const state = new TestState("from-3.6");
     state.grant(1n, 60);
     state.checkpoint(1n, 30);
     state.checkpoint(99n, 30);
@@ -205,8 +222,8 @@ describe("leases", () => {
     expect(state.stateMachine.leases.list()).toMatchObject([{ id: 1n, ttlSeconds: 60, remainingTtlSeconds: 29 }]);
   });
 
-  test("with persistCheckpoints, a checkpoint survives a restart in clusters before 3.6 too, and a renewal removes it", () => {
-    const state = new TestState(true);
+  test("with always, a checkpoint survives a restart in clusters before 3.6 too, and a renewal removes it", () => {
+    const state = new TestState("always");
     state.grant(1n, 60);
     for (const remaining of [30, 0]) {
       state.checkpoint(1n, remaining);

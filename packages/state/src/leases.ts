@@ -13,7 +13,7 @@ import { eachRow } from "./table-rows.ts";
 
 const noLease = 0n as LeaseId;
 
-/** Number of keys that are attached at once. */
+/** Number of keys that are attached or written at once. */
 const keysPerPart = 500;
 
 /** Maximum time to live of a lease, in seconds. */
@@ -29,6 +29,15 @@ export interface LeaseState {
   /** Remaining time at the last checkpoint. 0 means the full time. */
   readonly remainingTtlSeconds: number;
 }
+
+/**
+ * When a member writes the checkpoints of leases to its database. `from-3.6` follows the version of the cluster.
+ *
+ * Suppose that a lease has a checkpoint of 40 s, you save a snapshot, and the client renews the lease for an hour. With the
+ * checkpoint in the snapshot, a restored cluster would end the lease after 40 s. So would etcd with its default flags after
+ * each renewal. So the default is `never`. The price is that a member forgets its checkpoints at a restart.
+ */
+export type CheckpointStorage = "never" | "from-3.6" | "always";
 
 /** Counters of leases since the start, for metrics. */
 export class LeaseCounts {
@@ -64,6 +73,21 @@ function rowKey(id: LeaseId): Uint8Array {
   return key;
 }
 
+/** Gives each lease in the table its full time again. */
+export function* dropStoredCheckpoints(table: StateTable): Steps<void> {
+  const found: Pick<leasepb.Lease, "id" | "ttl">[] = [];
+  yield* eachRow(table, (_key, row) => {
+    const { id, ttl, remainingTtl } = leasepb.decodeLease(row);
+    if (remainingTtl !== 0) found.push({ id, ttl });
+    return true;
+  });
+  const meter = new PartMeter(keysPerPart);
+  for (const lease of found) {
+    table.put(rowKey(lease.id), leasepb.encodeLease(lease));
+    if (meter.add()) yield;
+  }
+}
+
 /**
  * The leases and their attached keys, in memory. The `lease` bucket contains the leases.
  *
@@ -92,13 +116,16 @@ export class Leases {
     this.ttlSecondsMin = ttlSecondsMin;
   }
 
-  /** Reads all leases from the database. */
-  *load(): Steps<void> {
+  /** Reads all leases from the database. With `never`, it also removes the checkpoints that it finds there. */
+  *load(checkpoints: CheckpointStorage): Steps<void> {
+    let hasUnwanted = false;
     yield* eachRow(this.#table, (_key, row) => {
       const { id, ttl, remainingTtl } = leasepb.decodeLease(row);
-      this.#add(id, ttl, remainingTtl);
+      const lease = this.#add(id, ttl, checkpoints === "never" ? 0 : remainingTtl);
+      hasUnwanted ||= lease.remainingTtlSeconds !== remainingTtl;
       return true;
     });
+    if (hasUnwanted) yield* dropStoredCheckpoints(this.#table);
   }
 
   #add(id: LeaseId, ttlSeconds: number, remainingTtlSeconds: number): Lease {

@@ -26,7 +26,7 @@ import type { JointChange } from "./joint-change.ts";
 import { leaseCost, putCost, txnCost } from "./kv-checks.ts";
 import { KvMachine } from "./kv.ts";
 import { decodeCommittedTxn, txnBytesAtOnce } from "./large-txn.ts";
-import { Leases } from "./leases.ts";
+import { type CheckpointStorage, Leases } from "./leases.ts";
 import { inSteps, type LongChange } from "./long-change.ts";
 import type { ChangeMarks } from "./member-record.ts";
 import { ClusterMembership, type MembershipChange, type MembershipEffect } from "./membership.ts";
@@ -62,8 +62,8 @@ export interface MachineOptions {
   readonly learnersMax: number;
   /** Minimum time to live of leases. */
   readonly leaseTtlSecondsMin: number;
-  /** Store the remaining time of leases also in clusters before 3.6. Default: false. */
-  readonly persistCheckpoints?: boolean;
+  /** Default: `never`. */
+  readonly leaseCheckpointStorage?: CheckpointStorage | undefined;
   /** A deletion of more keys takes several turns of the loop. Default: 1,000. */
   readonly keysAtOnce?: number;
   /**
@@ -113,7 +113,7 @@ export class StateMachine {
   *load(): Steps<void> {
     yield* this.membership.load();
     yield* this.alarms.load();
-    yield* this.leases.load();
+    yield* this.leases.load(this.#options.leaseCheckpointStorage ?? "never");
   }
 
   get store(): MvccStore {
@@ -302,7 +302,8 @@ export class StateMachine {
   }
 
   #checkpointLeases(request: RaftRequest): ApplyResult {
-    const persist = this.#options.persistCheckpoints === true || this.#clusterIs(withRemainingTtl);
+    const storage = this.#options.leaseCheckpointStorage;
+    const persist = storage === "always" || (storage === "from-3.6" && this.#clusterIs(withRemainingTtl));
     for (const { id, remainingTtl } of decodeCommitted(readLeaseCheckpointRequest, request.body).checkpoints) {
       this.leases.checkpoint(id, remainingTtl, persist);
     }

@@ -7,8 +7,20 @@ import { encodeLeaseCheckpointRequest } from "@quorate/api";
 import { toLeaseId, toMemberId } from "@quorate/base";
 import { encodeMessage, EntryType, MessageType, newEntry, newMessage } from "@quorate/raft";
 import { encodeRaftRequest, RequestKind } from "@quorate/state";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
-import { ctlOk, pause, Scope, ServerCluster, type ServerMember, waitFor } from "../../support/index.ts";
+import {
+  ctlOk,
+  ownBinary,
+  pause,
+  realBinary,
+  runProgram,
+  Scope,
+  ServerCluster,
+  type ServerMember,
+  waitFor,
+} from "../../support/index.ts";
 import { grant, timeToLive, newId, renewals } from "../diff/lease-calls.ts";
 import { TestServer } from "../diff/versions.ts";
 import { haveAllEtcds, haveCtl, quickMemberChanges, transferLeadership } from "./support.ts";
@@ -112,15 +124,15 @@ describe.skipIf(!haveCtl || !haveAllEtcds)("lease checkpoints", () => {
   });
 
   test.each(["etcd-3.6", "etcd-3.7", "quorate"])(
-    "a cluster of %s keeps lease checkpoints after a restart without any flag",
+    "a cluster of %s keeps lease checkpoints after a restart with only the gate LeaseCheckpoint",
     async (program) => {
       const cluster = await ServerCluster.create(scope, { program, members: 1 });
-      const server = await runWith(cluster, program, []);
+      const server = await runWith(cluster, program, gates(program, false));
       await waitFor("the cluster's version", async () => /^3\.[6-9]\./.test(await clusterVersion(server)));
       const id = newId();
       await grant(server, id, granted);
       await checkpoint(server, id);
-      expect(await leftOf(await runWith(cluster, program, []), id)).toBe("checkpoint");
+      expect(await leftOf(await runWith(cluster, program, gates(program, false)), id)).toBe("checkpoint");
     },
   );
 
@@ -157,20 +169,46 @@ describe.skipIf(!haveCtl || !haveAllEtcds)("lease checkpoints", () => {
     },
   );
 
-  test("etcd renews a lease only for the time of its checkpoint, unless it has the gates that the manual advises", async () => {
+  test.each([
+    ["its default flags", []],
+    ["the gates, and then with its default flags", gates("quorate", true)],
+  ])("etcd needs no gates for the data of Quorate, which has run with %s", async (_, flags) => {
     const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1 });
-    const server = await runWith(cluster, "quorate", []);
+    const server = await runWith(cluster, "quorate", flags);
     const id = newId();
     await grant(server, id, granted);
     await checkpoint(server, id);
-    const left = [];
-    for (const flags of [[], gates("etcd-3.6", true)]) {
-      const etcd = await runWith(cluster, "etcd-3.6", flags);
+    if (flags.length > 0) expect(await leftOf(await runWith(cluster, "quorate", []), id)).toBe("all");
+    for (const program of ["etcd-3.6", "etcd-3.7"]) {
+      const etcd = await runWith(cluster, program, []);
       expect((await renewals(etcd).ask({ id })).ttl).toBe(granted);
-      left.push(await leftOf(etcd, id));
+      expect(await leftOf(etcd, id), program).toBe("all");
     }
-    expect(left).toEqual(["checkpoint", "all"]);
   });
+
+  test.each([
+    { isStored: false, tool: "etcdutl-3.6", program: "etcd-3.6" },
+    { isStored: true, tool: "etcdutl-3.6", program: "quorate" },
+    { isStored: true, tool: "quorateutl", program: "etcd-3.6" },
+  ])(
+    "a lease has its whole time in $program after a restore by $tool, if checkpoints were stored: $isStored",
+    async ({ isStored, tool, program }) => {
+      const cluster = await ServerCluster.create(scope, { program: "quorate", members: 1 });
+      const server = await runWith(cluster, "quorate", isStored ? gates("quorate", true) : []);
+      const { member } = server.side;
+      const id = newId();
+      await grant(server, id, granted);
+      await checkpoint(server, id);
+      const snapshot = join(scope.dir(), "snapshot.db");
+      await ctlOk(["snapshot", "save", snapshot], { endpoints: cluster.endpoints });
+      await member.stop();
+      rmSync(member.dataDir, { recursive: true });
+      const own = member.flags.filter((flag) => /^--(name|data-dir|initial-(cluster|advertise-peer-urls))=/.test(flag));
+      const command = tool === "quorateutl" ? ownBinary(tool) : realBinary(tool);
+      expect(await runProgram(command, ["snapshot", "restore", snapshot, ...own])).toMatchObject({ code: 0 });
+      expect(await leftOf(await runWith(cluster, program, []), id)).toBe("all");
+    },
+  );
 
   test.each(["etcd-3.5", "etcd-3.6", "etcd-3.7"])(
     "a member that returns to %s with default flags gives a renewed lease its whole time, and the hashes agree",

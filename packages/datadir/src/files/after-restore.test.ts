@@ -1,7 +1,9 @@
 /** The first starts of a restored member, and what it takes over from its backup. */
 import { createHash } from "node:crypto";
-import { silentLogger } from "@quorate/base";
+import { encodeLeaseGrantRequest } from "@quorate/api";
+import { silentLogger, toLeaseId } from "@quorate/base";
 import { databaseOf, MemoryCluster, valueAt } from "@quorate/member/testing";
+import { anonymous, RequestKind } from "@quorate/state";
 import { expect, test } from "vitest";
 import { inspectDirectory } from "../inspection/inspection.ts";
 import { countLaterWrites, salvageBackup } from "../inspection/salvage.ts";
@@ -15,7 +17,7 @@ const database = "/data/member/snap/db";
 const walDir = "/data/member/wal";
 
 /** A running member with the key `k`, and its backup in /backup.db. */
-async function withBackup(overrides = {}) {
+async function withBackup(overrides = {}, beforeBackup = async (_cluster: MemoryCluster) => {}) {
   const cluster = await MemoryCluster.start(1, { overrides });
   const node = cluster.node("m1");
   const { disk } = node;
@@ -35,6 +37,7 @@ async function withBackup(overrides = {}) {
     return member;
   };
   await put("saved");
+  await beforeBackup(cluster);
   const backup = disk.open("/backup.db", "create");
   backup.writeAt(await databaseOf(cluster), 0);
   await Promise.all([backup.sync(), disk.syncDirectory("/")]);
@@ -102,6 +105,25 @@ test("a restored member keeps its writes after power cuts before its first ordin
     expect(valueAt(await boot(), "k")).toBe(value);
   }
 });
+
+test.each(["never", "always"])(
+  "a restore gives a lease its full time, if checkpoints are stored %s",
+  async (storage) => {
+    const id = toLeaseId(7n);
+    const overrides = { leaseCheckpoints: true, leaseCheckpointMs: 1000, leaseCheckpointStorage: storage };
+    const { cluster, restoreWhole } = await withBackup(overrides, async (source) => {
+      const member = source.node("m1").running;
+      const grant = encodeLeaseGrantRequest({ id, ttl: 10 });
+      await source.settle(
+        new Promise((settle, fail) => member.propose(RequestKind.leaseGrant, grant, { settle, fail }, anonymous)),
+      );
+      await source.clock.advance(7500);
+      expect(member.stateMachine.leases.get(id)?.remainingTtlSeconds).toBeLessThan(5);
+    });
+    const { ttlSeconds } = await cluster.settle((await restoreWhole()).leases.timeToLive(id, false));
+    expect(ttlSeconds).toBeGreaterThanOrEqual(10);
+  },
+);
 
 test("a restore keeps the settings, also those that only the WAL had, and an operator can change them", async () => {
   const { cluster, node, disk, ports, restoreWhole, boot } = await withBackup({ backendBatchMs: 3_600_000 });

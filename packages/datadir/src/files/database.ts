@@ -112,7 +112,7 @@ export const machineOptionsOf = (options: StorageOptions, backend: Backend, cloc
   },
   learnersMax: options.learnersMax,
   leaseTtlSecondsMin: leaseTtlSecondsMin(options),
-  persistCheckpoints: options.leaseCheckpointPersist === true,
+  leaseCheckpointStorage: options.leaseCheckpointStorage,
   quotaBytes: options.quotaBytes,
   txnResponseBytesMax: options.txnResponseBytesMax,
   ...(options.keysAtOnce === undefined ? {} : { keysAtOnce: options.keysAtOnce }),

@@ -26,6 +26,7 @@ import type { Snapshot } from "@quorate/raft";
 import {
   Alarms,
   AppliedState,
+  dropStoredCheckpoints,
   encodeV2Store,
   ClusterMembership,
   type ExtensionRow,
@@ -343,6 +344,8 @@ async function rewriteDatabase(
     const applied = new AppliedState(tables.meta);
     applied.startOver(index, 1, membership.confState());
     applied.write();
+    // Clients may have renewed their leases after the backup.
+    runAtOnce(dropStoredCheckpoints(tables.lease));
     if (bump > 0) {
       const latest = newestRevision(backend);
       const { revision, compactRevision } = bumpRevision(rowsOf(backend), tables.meta, latest, bump, marksCompacted);

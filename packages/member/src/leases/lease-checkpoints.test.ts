@@ -12,10 +12,17 @@ const applied: ApplyResult = { kind: "done", revision: 1 };
 class CheckpointTest {
   lease: LeaseState = { id, ttlSeconds: 600, remainingTtlSeconds: 0 };
   readonly log: { remainingTtl: number; waiter: Waiter<ApplyResult> }[] = [];
-  readonly checkpoints = new LeaseCheckpoints({ leaseCheckpoints: true }, (body, waiter) => {
+  readonly checkpoints = new LeaseCheckpoints({ leaseCheckpoints: true }, this, (body, waiter) => {
     const [checkpoint] = decodeLeaseCheckpointRequest(body).checkpoints;
     this.log.push({ remainingTtl: checkpoint?.remainingTtl ?? -1, waiter });
   });
+  /** While this is set, it collects the work for the next turn. Otherwise each call has a turn of its own. */
+  turn: (() => void)[] | undefined;
+
+  nextTurn(run: () => void): void {
+    if (this.turn === undefined) run();
+    else this.turn.push(run);
+  }
 
   /** Applies the oldest entry. With `lost`, the proposer does not receive the outcome. */
   async apply(lost = false): Promise<void> {
@@ -46,7 +53,7 @@ test("leases of more than five minutes have a checkpoint every five minutes", ()
   const { checkpoints } = new CheckpointTest();
   expect(checkpoints.nextAt(300_000, 50)).toBe(Number.POSITIVE_INFINITY);
   expect(checkpoints.nextAt(300_001, 50)).toBe(300_050);
-  const off = new LeaseCheckpoints({ leaseCheckpoints: false }, () => undefined);
+  const off = new LeaseCheckpoints({ leaseCheckpoints: false }, new CheckpointTest(), () => undefined);
   expect(off.nextAt(600_000, 50)).toBe(Number.POSITIVE_INFINITY);
 });
 
@@ -96,6 +103,26 @@ test("the first renewal after a change of the leader clears checkpoints that onl
   const second = setup.renew();
   await Promise.resolve();
   expect([first.isDone, second.isDone, setup.log.length]).toEqual([true, true, 0]);
+});
+
+test("a renewal that waits for the next turn fails if its leader steps down, and proposes nothing", async () => {
+  const setup = new CheckpointTest();
+  setup.turn = [];
+  setup.checkpoints.inherit(setup.lease);
+  const renewal = setup.checkpoints.clearCheckpoint(() => setup.lease);
+  setup.checkpoints.clear();
+  for (const run of setup.turn) run();
+  await expect(renewal).rejects.toMatchObject({ code: "notPrimaryLessor" });
+  expect(setup.log).toEqual([]);
+});
+
+test("a withdrawal clears the checkpoint of a long lease that this leader has forgotten in a restart", () => {
+  const { checkpoints, log, lease } = new CheckpointTest();
+  checkpoints.withdraw({ all: () => [{ ...lease, ttlSeconds: 300 }].values() });
+  expect(log).toEqual([]);
+  checkpoints.clear();
+  checkpoints.withdraw({ all: () => [lease].values() });
+  expect(log.map(({ remainingTtl }) => remainingTtl)).toEqual([0]);
 });
 
 test("a withdrawal also clears a checkpoint that is not applied yet, and is repeated only after a failure", () => {

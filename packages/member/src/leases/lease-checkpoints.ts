@@ -1,5 +1,5 @@
-import { encodeLeaseCheckpointRequest } from "@quorate/api";
-import { IdMap, type LeaseId } from "@quorate/base";
+import { encodeLeaseCheckpointRequest, KvError } from "@quorate/api";
+import { type Clock, IdMap, type LeaseId } from "@quorate/base";
 import type { Leases, LeaseState, ApplyResult } from "@quorate/state";
 import type { MemberOptions } from "../options.ts";
 import type { Waiter } from "../requests/pending-proposals.ts";
@@ -19,6 +19,12 @@ export interface LeaseExpiry {
   readonly endMs: number;
 }
 
+interface WaitingRenewal {
+  readonly id: LeaseId;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
 /**
  * The leader replicates the remaining time of long leases in checkpoints, if the feature is on. So the next leader does
  * not start them with their whole time.
@@ -28,40 +34,50 @@ export interface LeaseExpiry {
  * too:
  *
  * - those that it has proposed and that are not applied yet;
- * - those of earlier leaders, because members forget checkpoints at a restart unless `LeaseCheckpointPersist` is on.
+ * - those of earlier leaders, because members forget checkpoints at a restart. Those leaders may have had other flags, so
+ *   this holds even if the feature is off here.
+ *
+ * So after an election, each long lease needs an entry for its first renewal. The renewals of a turn share one.
  */
 export class LeaseCheckpoints {
-  /** 0 means that there are no checkpoints. */
+  readonly #isOn: boolean;
+  /** 0 means that no member has checkpoints. */
   readonly #intervalMs: number;
+  readonly #clock: Pick<Clock, "nextTurn">;
   readonly #propose: (body: Uint8Array, waiter: Waiter<ApplyResult>) => void;
   #due: LeaseExpiry[] = [];
   /** Leases with a checkpoint that only other members may know, and the number of the request that contained it. */
   #uncertain: IdMap<LeaseId, number> = new IdMap();
   #serial = 0;
+  /** The renewals of this turn that wait for an entry. */
+  readonly #renewals: WaitingRenewal[] = [];
   /** The leases that `withdraw` has not looked at yet. */
   #toWithdraw: Iterator<LeaseState> | undefined;
 
   /** @param propose proposes a `LeaseCheckpointRequest` in the leader's term, in the order of the calls. */
   constructor(
     { leaseCheckpoints = false, leaseCheckpointMs }: Pick<MemberOptions, "leaseCheckpoints" | "leaseCheckpointMs">,
+    clock: Pick<Clock, "nextTurn">,
     propose: (body: Uint8Array, waiter: Waiter<ApplyResult>) => void,
   ) {
-    this.#intervalMs = leaseCheckpoints === false ? 0 : (leaseCheckpointMs ?? intervalMsDefault);
+    this.#isOn = leaseCheckpoints !== false;
+    this.#intervalMs = leaseCheckpointMs ?? intervalMsDefault;
+    this.#clock = clock;
     this.#propose = propose;
   }
 
   /** Returns when the next checkpoint of a lease is due: never for a short one. */
   nextAt(ttlMs: number, nowMs: number): number {
-    return this.#hasCheckpoints(ttlMs) ? nowMs + this.#intervalMs : Number.POSITIVE_INFINITY;
+    return this.#isOn && this.#isLong(ttlMs) ? nowMs + this.#intervalMs : Number.POSITIVE_INFINITY;
   }
 
-  #hasCheckpoints(ttlMs: number): boolean {
+  #isLong(ttlMs: number): boolean {
     return this.#intervalMs > 0 && ttlMs > this.#intervalMs;
   }
 
   /** Registers a lease from the time before this member led. */
   inherit({ id, ttlSeconds }: LeaseState): void {
-    if (this.#hasCheckpoints(ttlSeconds * 1000)) this.#uncertain.set(id, inherited);
+    if (this.#isLong(ttlSeconds * 1000)) this.#uncertain.set(id, inherited);
   }
 
   add(lease: LeaseExpiry): void {
@@ -78,6 +94,7 @@ export class LeaseCheckpoints {
     this.#due = [];
     this.#uncertain = new IdMap();
     this.#toWithdraw = undefined;
+    for (const { reject } of this.#renewals.splice(0)) reject(new KvError("notPrimaryLessor"));
   }
 
   /** Proposes the checkpoints that are due. */
@@ -100,7 +117,7 @@ export class LeaseCheckpoints {
     this.#propose(encodeLeaseCheckpointRequest({ checkpoints }), { settle, fail: () => undefined });
   }
 
-  /** Call this instead of `send` while there must be no checkpoints. Each call clears some of the existing ones. */
+  /** Call this instead of `send` while there must be no checkpoints. Each call clears those of some leases. */
   withdraw(leases: Pick<Leases, "all">): void {
     this.#due = [];
     this.#toWithdraw ??= leases.all();
@@ -108,9 +125,8 @@ export class LeaseCheckpoints {
     for (let i = 0; i < searchedMax && checkpoints.length < leasesMax; i++) {
       const next = this.#toWithdraw.next();
       if (next.done === true) break;
-      const { id, remainingTtlSeconds } = next.value;
-      const isProposed = (this.#uncertain.get(id) ?? inherited) !== inherited;
-      if (remainingTtlSeconds > 0 || isProposed) checkpoints.push({ id, remainingTtl: 0 });
+      const { id, ttlSeconds, remainingTtlSeconds } = next.value;
+      if (remainingTtlSeconds > 0 || this.#isLong(ttlSeconds * 1000)) checkpoints.push({ id, remainingTtl: 0 });
     }
     if (checkpoints.length === 0) return;
     const fail = (): void => {
@@ -133,9 +149,25 @@ export class LeaseCheckpoints {
       const { id, remainingTtlSeconds } = find();
       const serial = this.#uncertain.get(id);
       if (remainingTtlSeconds === 0 && serial === undefined) return;
-      const body = encodeLeaseCheckpointRequest({ checkpoints: [{ id, remainingTtl: 0 }] });
-      await new Promise<ApplyResult>((settle, fail) => this.#propose(body, { settle, fail }));
+      await new Promise<void>((resolve, reject) => {
+        if (this.#renewals.push({ id, resolve, reject }) === 1) this.#clock.nextTurn(() => this.#clearForRenewals());
+      });
       this.#onApplied(id, serial);
+    }
+  }
+
+  #clearForRenewals(): void {
+    while (this.#renewals.length > 0) {
+      const renewals = this.#renewals.splice(0, leasesMax);
+      const checkpoints = renewals.map(({ id }) => ({ id, remainingTtl: 0 }));
+      this.#propose(encodeLeaseCheckpointRequest({ checkpoints }), {
+        settle: () => {
+          for (const { resolve } of renewals) resolve();
+        },
+        fail: (error) => {
+          for (const { reject } of renewals) reject(error);
+        },
+      });
     }
   }
 }

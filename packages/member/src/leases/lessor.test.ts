@@ -156,6 +156,49 @@ describe("leases", () => {
     expect(leaderOf(cluster).stateMachine.leases.get(id)?.remainingTtlSeconds).toBe(0);
   });
 
+  test.each(["leader", "follower"])(
+    "after an election, the first renewals at a %s share their entries",
+    async (role) => {
+      const cluster = await MemoryCluster.start(3, { overrides: { leaseCheckpoints: "without-etcd" } });
+      const ids = Array.from({ length: 2500 }, (_, at) => toLeaseId(BigInt(at + 1)));
+      for (const { stateMachine } of cluster.up()) for (const one of ids) stateMachine.leases.grant(one, 1000);
+      cluster.kill(cluster.nameOf(leaderOf(cluster)));
+      await cluster.clock.until(() => cluster.leader()?.lessor.isPrimary === true);
+      await cluster.clock.advance(500);
+      const leader = leaderOf(cluster);
+      const { leases } = role === "leader" ? leader : followerOf(cluster);
+      const entries = [];
+      for (let round = 0; round < 2; round++) {
+        const before = leader.lastIndex;
+        expect(new Set(await cluster.settle(Promise.all(ids.map((one) => leases.keepAlive(one)))))).toEqual(
+          new Set([1000]),
+        );
+        entries.push(leader.lastIndex - before);
+      }
+      expect(entries[0]).toBeGreaterThan(0);
+      expect(entries[0]).toBeLessThanOrEqual(ids.length / 50);
+      expect(entries[1]).toBe(0);
+    },
+  );
+
+  test("a leader that has restarted without checkpoints still clears those of the others for a renewal", async () => {
+    const cluster = await MemoryCluster.start(3, { overrides: { leaseCheckpoints: "without-etcd" } });
+    await grant(cluster, leaderOf(cluster), 1000);
+    await cluster.clock.advance(310_000);
+    const name = cluster.nameOf(followerOf(cluster));
+    await cluster.settle(cluster.node(name).running.stop());
+    cluster.node(name).overrides = { leaseCheckpoints: false };
+    const restarted = await cluster.boot(name);
+    await cluster.clock.advance(1000);
+    await cluster.settle(leaderOf(cluster).leadership.transferTo(restarted.id));
+    await cluster.clock.until(() => restarted.lessor.isPrimary);
+    const left = () => cluster.up().map(({ stateMachine }) => stateMachine.leases.get(id)?.remainingTtlSeconds);
+    expect(left().sort((a, b) => a - b)).toEqual([0, 700, 700]);
+    await cluster.settle(restarted.leases.keepAlive(id));
+    await cluster.clock.advance(300);
+    expect(left()).toEqual([0, 0, 0]);
+  });
+
   test("default checkpoints go on while a member is down, but are withdrawn each time that one runs etcd", async () => {
     const overrides = { leaseCheckpoints: "without-etcd", leaseCheckpointMs: 1000 };
     const cluster = await MemoryCluster.start(3, { overrides });

@@ -90,7 +90,7 @@ export class Lessor implements LeaseListener {
     this.#requests = requests;
     this.#time = new LeaseClock(context.clock, stallHeartbeats * context.options.heartbeatMs);
     this.#revocations = new PendingRevocations(context.node);
-    this.#checkpoints = new LeaseCheckpoints(context.options, (body, waiter) =>
+    this.#checkpoints = new LeaseCheckpoints(context.options, context.clock, (body, waiter) =>
       requests.propose(RequestKind.leaseCheckpoint, body, waiter, anonymous, this.#term),
     );
   }

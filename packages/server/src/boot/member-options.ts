@@ -2,6 +2,7 @@ import { type Disk, indexBytesMax, memoryLimits, txnResponseBytesMax, utf8Decode
 import { BootError, toBootError } from "@quorate/datadir";
 import type { MemberOptions } from "@quorate/member";
 import { heapBytesMax } from "@quorate/platform";
+import type { CheckpointStorage } from "@quorate/state";
 import { type MemberUrl, parseInitialCluster, type ServerConfig, ValueError } from "@quorate/config";
 import { hashPassword } from "../auth/bcrypt.ts";
 import { accessFlagsOf, startFlagsOf } from "../status/advised-flags.ts";
@@ -43,6 +44,12 @@ function initialCluster(text: string, isBootstrapped: () => boolean): Map<string
   return cluster;
 }
 
+/** Gates that the operator has turned on may be shared with members of etcd, so they mean the same as there. */
+function checkpointStorageOf({ featureGates, areLeaseCheckpointsRequested }: ServerConfig): CheckpointStorage {
+  if (featureGates.LeaseCheckpointPersist) return "always";
+  return areLeaseCheckpointsRequested ? "from-3.6" : "never";
+}
+
 /**
  * Converts the configuration to the member's options.
  *
@@ -81,7 +88,7 @@ export function memberOptions(config: ServerConfig, disk: Disk): MemberOptions {
     requestBytesMax: config.maxRequestBytes,
     txnOpsMax: config.maxTxnOps,
     leaseCheckpoints: config.areLeaseCheckpointsRequested || (config.featureGates.LeaseCheckpoint && "without-etcd"),
-    leaseCheckpointPersist: config.featureGates.LeaseCheckpointPersist,
+    leaseCheckpointStorage: checkpointStorageOf(config),
     learnersMax: config.maxLearners,
     strictReconfigCheck: config.strictReconfigCheck,
     downgradeCheckMs: config.downgradeCheckTimeMs,
