@@ -25,7 +25,7 @@ const program = ownBinary("quoratectl");
 async function gate(at: ServerMember, line: string): Promise<string> {
   const options = { program, endpoints: [at.clientUrl], timeoutMs: 90_000 };
   const { code, stdout, stderr } = await ctl(["member", "status", ...line.split(" ")], options);
-  return `${code} ${code === 0 ? stdout.trimEnd().split("\n").at(-1) : stderr}`;
+  return `${code} ${code === 0 ? stdout.trimEnd() : stderr}`;
 }
 
 /** Writes until the returned function is called. That returns the number of acknowledged writes. */
@@ -93,6 +93,27 @@ describe("the gate for restarts", { timeout: 180_000 }, () => {
     expect(await gate(m1, "--can-stop m2")).toMatch(/^1 /);
     m3.process.signal("SIGCONT");
     await endWrites();
+  });
+
+  test.for([
+    ["quorate", "127.0.0.1"],
+    ["quorate", "localhost"],
+    ["etcd-3.7", "127.0.0.1"],
+  ])("a voter of %s that refuses the operator at its endpoint on %s does not count", async ([kind, host], { skip }) => {
+    if (kind !== "quorate" && realBinary(kind) === undefined) skip();
+    const cluster = await ServerCluster.start(scope, { program: "quorate", members: [kind, "quorate", "quorate"] });
+    const [m1, m2] = cluster.members as [ServerMember, ServerMember];
+    await m1.stop();
+    m1.flags.push(`--listen-client-urls=${(await cluster.join()).clientUrl}`);
+    m1.start();
+    expect(await gate(m2, "--wait 1m")).toMatch(/^0 /);
+    const all = cluster.endpoints.slice(0, 3).map((url) => url.replace("127.0.0.1", host));
+    const ask = (name: string) => ctl(["member", "status", "--can-stop", name], { program, endpoints: all });
+    expect(await ask("m2")).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/m1 refuses this client at .*REFUSED/),
+    });
+    expect(await ask("m1")).toMatchObject({ code: 0, stdout: "m1 can stop now. Answered and caught up: m2, m3.\n" });
   });
 
   test.skipIf(!hasRelease(previousRelease))("the gate leads through an upgrade from the previous release", async () => {

@@ -22,10 +22,15 @@ import {
   voteWaitCause,
   waitsForVote,
 } from "@quorate/api";
-import { hexId, noMember, parseHexId, plural } from "@quorate/base";
+import { hexId, type MemberId, noMember, parseHexId, plural } from "@quorate/base";
 import type { RollCall } from "@quorate/client";
 
-export interface GateFacts extends RollCall {
+export interface MemberFacts extends RollCall {
+  /** The members that refuse the operator's call, each with the end of a sentence. */
+  readonly refusals: ReadonlyMap<MemberId, string>;
+}
+
+export interface GateFacts extends MemberFacts {
   /** The names or IDs of `--can-stop`. Empty for `--wait` alone. */
   readonly words: readonly string[];
   /** The steps of the running operation. Undefined if one runs, and they are unknown. */
@@ -44,7 +49,7 @@ export const isMeantBy = (words: readonly string[], { id, name }: MemberHealth):
   words.some((word) => word === name || parseHexId(word.replace(/^0+(?=.)/, "")) === id);
 
 /** Returns the end of a sentence about a voter that does not count. */
-function faultOf(row: MemberHealth, { status, presence }: RollCall): string | undefined {
+function faultOf(row: MemberHealth, { status, presence, refusals }: MemberFacts): string | undefined {
   const shown = presence.get(row.id);
   // The status guesses these two states for etcd, from answers of different moments and at the advertised URLs.
   const isDisproved = row.isForeign && shown?.kind === "serves" && ["catching-up", "unreachable"].includes(row.state);
@@ -53,6 +58,7 @@ function faultOf(row: MemberHealth, { status, presence }: RollCall): string | un
   if (row.outdatedKey !== "") return "refuses clients, because its cluster key is outdated";
   if (status.alarms.some(({ alarm, memberId }) => memberId === row.id && alarmName(alarm) === "CORRUPT"))
     return "has the alarm CORRUPT";
+  if (refusals.has(row.id)) return refusals.get(row.id);
   if (shown === undefined) return "has not answered during this check";
   return shown.kind === "absent" ? shown.why : undefined;
 }

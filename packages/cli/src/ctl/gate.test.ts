@@ -7,6 +7,7 @@ import {
   newMemberHealth,
   Status,
 } from "@quorate/api";
+import { dialingText } from "@quorate/base";
 import { failed, fakeConnect } from "@quorate/client/testing";
 import { expect, test } from "vitest";
 import { FakeIo } from "../testing/fake-io.ts";
@@ -38,7 +39,8 @@ const traits: Record<string, Partial<MemberHealth>> = {
 function statusOf(text: string, more: Partial<ClusterStatusResponse> = {}): ClusterStatusResponse {
   const members = text.split(" ").map((word, at) => {
     const own = { id: BigInt(0xa1 + at), name: `m${at + 1}`, role: "voter", state: "healthy" };
-    return Object.assign(newMemberHealth(), own, ...word.split("+").map((trait) => traits[trait]));
+    const urls = { clientUrls: [`http://10.0.0.${at + 1}:2379`] };
+    return Object.assign(newMemberHealth(), own, urls, ...word.split("+").map((trait) => traits[trait]));
   });
   const header = { clusterId: 0xc1n, memberId: 0xa1n, revision: 0, raftTerm: 2 };
   const counts = countVoters(members, true);
@@ -54,7 +56,8 @@ function obstaclesOf(text: string, named: string, more = {}, steps: string[] | n
     const [voters, outgoing = []] = step.split(" ").map((half) => half.split(","));
     return { voters, outgoing };
   });
-  return judgeGate({ status, presence, words: named.split(",").filter(Boolean), steps: plan }).obstacles.join("\n");
+  const words = named.split(",").filter(Boolean);
+  return judgeGate({ status, presence, refusals: new Map(), words, steps: plan }).obstacles.join("\n");
 }
 
 const open = /^$/;
@@ -177,7 +180,7 @@ test("a repeated --can-stop names all of its members, and -w json has the result
 test("--wait outlasts an endpoint that is down and a member that catches up, and says each reason once", async () => {
   const statusAt = (ms: number) => (ms < 20_000 ? undefined : ms < 40_000 ? "ok ok behind" : "ok ok ok");
   const { code, out, err } = await run(["--can-stop", "m2", "--wait", "2m"], statusAt);
-  expect([code, out]).toEqual([0, expect.stringMatching(/\nm2 can stop now\. Answered and caught up: m1, m3\.\n$/)]);
+  expect([code, out]).toEqual([0, "m2 can stop now. Answered and caught up: m1, m3.\n"]);
   expect(err).toMatch(/^Waiting.*No endpoint.*\nWaiting.*m3 is catching-up\.\n$/);
 });
 
@@ -186,4 +189,46 @@ test("--wait fails when its time is up, and a plain status of the same cluster s
   expect([code, err]).toEqual([1, expect.stringMatching(/Error: not all voters are healthy, even after 10s\nm3 is/)]);
   expect(ms).toBeGreaterThan(9000);
   expect((await run([], () => "ok ok down")).code).toBe(0);
+});
+
+const closedPort = dialingText("connect ECONNREFUSED 10.0.0.1:2379");
+
+/** Runs the gate with the endpoints of three healthy members. The one of m1 fails each call with this message. */
+async function runWithM1Failing(message: string, ...line: string[]) {
+  const status = encodeClusterStatusResponse(statusOf("ok ok ok"));
+  const connect = fakeConnect({
+    unary: ({ endpoint, path }) => {
+      if (endpoint.includes("10.0.0.1")) return failed(Status.unavailable, message, true);
+      return { ok: true, message: path.endsWith("Membership/Status") ? status : new Uint8Array(0) };
+    },
+  });
+  const io = new FakeIo({ connect, variables: { ETCDCTL_ENDPOINTS: "10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379" } });
+  return { code: await runCtl(["member", "status", ...line], io), out: io.output.toString(), err: io.errors };
+}
+
+test.each([
+  [closedPort, "connect ECONNREFUSED 10.0.0.1:2379"],
+  [dialingText("tlsv1 alert unknown ca"), "tlsv1 alert unknown ca"],
+  [dialingText("the connection was closed"), "the connection was closed"],
+  ["etcdserver: user name is empty", "etcdserver: user name is empty"],
+])(
+  "a healthy voter does not count if its endpoint fails with %j, and the status follows the no",
+  async (message, cause) => {
+    for (const flags of [["--can-stop", "m2"], ["--wait=1s"]]) {
+      const { code, out, err } = await runWithM1Failing(message, ...flags);
+      expect([code, err]).toEqual([1, expect.stringContaining(`m1 refuses this client at 10.0.0.1:2379 (${cause}).`)]);
+      expect(out).toContain("Healthy voters: 3 of 3");
+    }
+  },
+);
+
+test.each([
+  ["it is the named one", closedPort, ["--can-stop", "m1"]],
+  ["it is not among the endpoints", closedPort, ["--can-stop", "m2", "--endpoints", "10.0.0.3:2379"]],
+  ["no route leads to it", dialingText("connect EHOSTUNREACH 10.0.0.1:2379"), ["--can-stop", "m2"]],
+  ["it only denies the key", "etcdserver: permission denied", ["--can-stop", "m2"]],
+  ["it has forgotten the token", "etcdserver: invalid auth token", ["--can-stop", "m2"]],
+])("a voter that fails the call does not close the gate if %s", async (_, message, line) => {
+  const { code, out, err } = await runWithM1Failing(message, ...line);
+  expect([code, out, err]).toEqual([0, expect.stringMatching(/^m\d can stop now\. [^\n]*\n$/), ""]);
 });

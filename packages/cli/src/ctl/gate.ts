@@ -5,7 +5,8 @@ import { type Caller, Client, isTemporary, type RequestOptions, takeRollCall } f
 import { CommandError, Exit, outputColumns } from "../io.ts";
 import { goQuote } from "../print/go-text.ts";
 import { type Context, type ContextWith, toCommandError } from "./context.ts";
-import { type GateVerdict, isMeantBy, judgeGate } from "./gate-decision.ts";
+import { type GateVerdict, isMeantBy, judgeGate, type MemberFacts } from "./gate-decision.ts";
+import { EndpointProbes } from "./gate-probes.ts";
 import { memberLine } from "./member-name.ts";
 
 const retryMs = 250;
@@ -56,16 +57,30 @@ function checkNames(words: readonly string[], { members, hasQuorum }: ClusterSta
   throw new CommandError(Exit.badArgs, `no member has the name or ID ${goQuote(unknown)}`, explanation);
 }
 
+async function askMembers(
+  caller: Caller,
+  isAsked: (row: MemberHealth) => boolean,
+  request: RequestOptions,
+): Promise<MemberFacts> {
+  const probes = new EndpointProbes(caller);
+  try {
+    const rollCall = await takeRollCall(caller, isAsked, request);
+    return { ...rollCall, refusals: await probes.refusals(rollCall) };
+  } finally {
+    probes.close();
+  }
+}
+
 async function check(caller: Caller, words: readonly string[], request: RequestOptions): Promise<GateResult> {
   const isAsked = (row: MemberHealth): boolean => row.role === "voter" && !isMeantBy(words, row);
-  const rollCall = await takeRollCall(caller, isAsked, request);
-  const { status } = rollCall;
+  const facts = await askMembers(caller, isAsked, request);
+  const { status } = facts;
   checkNames(words, status);
   const isChanging = words.length > 0 && status.hasQuorum && status.operation !== "";
   const history = isChanging ? await new Client(caller).membership.history(request).catch(() => []) : [];
   const steps = isChanging ? history.find(({ id }) => id === status.operation)?.plan?.steps : [];
   // An operation that has just ended has no steps, and the status may not show its result yet.
-  return { status, ...judgeGate({ ...rollCall, words, steps: isChanging && steps?.length === 0 ? undefined : steps }) };
+  return { status, ...judgeGate({ ...facts, words, steps: isChanging && steps?.length === 0 ? undefined : steps }) };
 }
 
 /** A learner of etcd refuses the status until it has its vote. */

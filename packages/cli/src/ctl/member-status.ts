@@ -17,12 +17,13 @@ function print(c: Context, form: string, status: ClusterStatusResponse, gate?: o
   }
 }
 
-/** Prints the status of the last check. @throws CommandError that names what is missing. */
+/** Prints the verdict, and after a no the status of the last check. @throws CommandError that names what is missing. */
 async function passGate(c: Context, form: string, request: GateRequest): Promise<void> {
   const { words, waitMs } = request;
   const { status, counted, obstacles } = await awaitGate(c, request);
   const ok = obstacles.length === 0;
-  print(c, form, status, { ok, canStop: words, counted, obstacles });
+  const isForProgram = form === "json" || form === "protobuf";
+  if (!ok || isForProgram) print(c, form, status, { ok, canStop: words, counted, obstacles });
   const named = escapeControls(words.join(", "));
   if (!ok) {
     const what = words.length > 0 ? `${named} cannot stop` : "not all voters are healthy";
@@ -33,9 +34,9 @@ async function passGate(c: Context, form: string, request: GateRequest): Promise
       fitLines(obstacles.map(escapeControls).join("\n"), outputColumns(c.io)),
     );
   }
-  if (form === "json" || form === "protobuf") return;
+  if (isForProgram) return;
   const result = words.length > 0 ? `${named} can stop now.` : "All voters are healthy.";
-  c.io.out(`\n${result} Answered and caught up: ${escapeControls(counted.join(", "))}.\n`);
+  c.io.out(`${result} Answered and caught up: ${escapeControls(counted.join(", "))}.\n`);
 }
 
 export const memberStatus: CtlCommand = defineCommand({
