@@ -16,7 +16,7 @@ function monitorOfThree() {
     logger: { log: (_level: string, message: string, fields?: object) => warnings.push({ message, ...fields }) },
     localId: local,
     node: world,
-    options: { heartbeatMs: 100 },
+    options: { heartbeatMs: 100, electionMs: 1000 },
     membership: { list: () => [local, ...others].map((id) => ({ id })) },
     get lead() {
       return world.lead;
@@ -46,6 +46,25 @@ test("a heartbeat after twice its interval counts as late once for each other me
     { to: "2", "heartbeat-interval": "100ms", "expected-duration": "200ms", "exceeded-duration": "50.000ms" },
     { to: "3", "exceeded-duration": "50.000ms" },
   ]);
+});
+
+test("late heartbeats that repeat are logged a minute later with their number and the longest delay", async () => {
+  const { clock, warnings, world, monitor } = monitorOfThree();
+  const tickAfter = async (...pausesMs: number[]) => {
+    for (const ms of pausesMs) await clock.advance(ms).then(() => monitor.onTick());
+  };
+  await tickAfter(0, 250, 700, ...Array<number>(99).fill(300));
+  expect([warnings.length, monitor.lateHeartbeats]).toEqual([2, 202]);
+  world.lead = others[0] as MemberId;
+  await tickAfter(30_000, 60_000);
+  const summary = { "late-heartbeats": 100, "exceeded-duration": "500.000ms" };
+  expect(warnings.slice(2)).toMatchObject([summary, summary]);
+});
+
+test("a pause of an election timeout is logged at once, also just after another late heartbeat", async () => {
+  const { clock, warnings, monitor } = monitorOfThree();
+  for (const ms of [0, 250, 1000]) await clock.advance(ms).then(() => monitor.onTick());
+  expect(warnings.map((line) => line["exceeded-duration"])).toEqual(["50.000ms", "50.000ms", "800.000ms", "800.000ms"]);
 });
 
 test("a flood of leader changes causes only some log lines, and all of them count", async () => {

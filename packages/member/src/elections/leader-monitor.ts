@@ -1,8 +1,16 @@
 import type { LeaderLoss } from "@quorate/api";
-import { hexId, LogLimit, type MemberId, noMember, type Term } from "@quorate/base";
+import { hexId, LogLimit, LogThrottle, type MemberId, noMember, type Term } from "@quorate/base";
 import type { MemberContext } from "../context.ts";
 
 const lossesKept = 32;
+
+/** The late heartbeats since the last warning, and the longest pause among them. */
+interface LateHeartbeats {
+  readonly count: number;
+  readonly pauseMsMax: number;
+}
+
+const noneLate: LateHeartbeats = { count: 0, pauseMsMax: 0 };
 
 /** Counts and logs changes of the leader, and heartbeats that this member sends too late while it is the leader. */
 export class LeaderMonitor {
@@ -14,7 +22,9 @@ export class LeaderMonitor {
   readonly #context: MemberContext;
   /** Limits the log lines about leader changes, because forged messages can cause any number of them. */
   readonly #changeLog: LogLimit;
-  readonly #heartbeatLog: LogLimit;
+  /** A leader that lacks CPU is late several times a second, so one warning a minute sums these up. */
+  readonly #heartbeatLog: LogThrottle;
+  #unlogged: LateHeartbeats = noneLate;
   #loggedLead: MemberId = noMember;
   /** Time of the last heartbeat of this member. Undefined while it is not the leader. */
   #heartbeatMs: number | undefined;
@@ -25,7 +35,7 @@ export class LeaderMonitor {
   constructor(context: MemberContext) {
     this.#context = context;
     this.#changeLog = new LogLimit(context.logger, context.clock);
-    this.#heartbeatLog = new LogLimit(context.logger, context.clock);
+    this.#heartbeatLog = new LogThrottle(() => context.clock.nowMs());
   }
 
   onLeadChanged(lead: MemberId, term: Term): void {
@@ -69,27 +79,38 @@ export class LeaderMonitor {
 
   /** Call this at each tick, when a leader sends heartbeats. A heartbeat is late after twice its interval. */
   onTick(): void {
-    const { clock, localId, lead, membership, options } = this.#context;
-    const { heartbeatMs } = options;
+    const { clock, localId, lead, options } = this.#context;
     const beforeMs = this.#heartbeatMs;
     const nowMs = clock.nowMs();
     this.#heartbeatMs = lead === localId ? nowMs : undefined;
-    if (beforeMs === undefined || this.#heartbeatMs === undefined) return;
-    const exceededMs = nowMs - beforeMs - 2 * heartbeatMs;
-    if (exceededMs <= 0) return;
-    for (const { id } of membership.list()) {
-      if (id === localId) continue;
-      this.lateHeartbeats += 1;
-      this.#heartbeatLog.log(
-        "warn",
-        "leader failed to send out heartbeat on time; took too long, leader is overloaded",
-        {
-          to: hexId(id),
-          "heartbeat-interval": `${heartbeatMs}ms`,
-          "expected-duration": `${2 * heartbeatMs}ms`,
-          "exceeded-duration": `${exceededMs.toFixed(3)}ms`,
-        },
-      );
+    const pauseMs = beforeMs === undefined || lead !== localId ? 0 : nowMs - beforeMs;
+    if (pauseMs > 2 * options.heartbeatMs) {
+      this.lateHeartbeats += this.#others().length;
+      this.#unlogged = { count: this.#unlogged.count + 1, pauseMsMax: Math.max(this.#unlogged.pauseMsMax, pauseMs) };
+    }
+    if (this.#unlogged.count === 0) return;
+    // Such a pause explains an election, so its line must have the right time.
+    if (pauseMs >= options.electionMs) this.#heartbeatLog.clear();
+    if (this.#heartbeatLog.passes("late")) this.#logLateHeartbeats();
+  }
+
+  #others(): MemberId[] {
+    const { localId, membership } = this.#context;
+    return membership.list().flatMap(({ id }) => (id === localId ? [] : id));
+  }
+
+  #logLateHeartbeats(): void {
+    const { logger, options } = this.#context;
+    const { count, pauseMsMax } = this.#unlogged;
+    this.#unlogged = noneLate;
+    for (const id of this.#others()) {
+      logger.log("warn", "leader failed to send out heartbeat on time; took too long, leader is overloaded", {
+        to: hexId(id),
+        "heartbeat-interval": `${options.heartbeatMs}ms`,
+        "expected-duration": `${2 * options.heartbeatMs}ms`,
+        "exceeded-duration": `${(pauseMsMax - 2 * options.heartbeatMs).toFixed(3)}ms`,
+        ...(count > 1 && { "late-heartbeats": count }),
+      });
     }
   }
 }
