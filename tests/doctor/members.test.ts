@@ -69,7 +69,7 @@ describe.each(kinds)("one cluster of %s", (program) => {
     await trio[1].kill();
     rmSync(trio[1].dataDir, { recursive: true });
     const { steps } = (await doctor(cluster.endpoints)).find("member-dead");
-    await follow({ steps: steps.slice(1) }, cluster, "its data is lost");
+    await follow({ steps: steps.slice(2) }, cluster, "its data is lost");
     await expectHealthy(cluster.endpoints);
   });
 

@@ -10,7 +10,7 @@ const noTolerance = "critical no-tolerance";
 const noQuorum = "critical no-quorum";
 const when = (condition, steps) => steps.map((step) => `if ${condition}: ${step}`);
 const told = (state, reason = "", more = {}) => ({ health: { state, reason, ...more } });
-const restart = "on m3: $ systemctl restart etcd";
+const restart = ["on m3: $ journalctl -u etcd -n 100", "on m3: $ systemctl restart etcd"];
 const goneForGood = ["if the machine is gone for good: …", "if the …"];
 const rejoin = ["on m3: $ systemctl stop quorate", `on m3: ${moveAway()}`, "on m3: Start it with --rejoin…"];
 const addAgain = (service, dir?) => [
@@ -24,7 +24,12 @@ const dead = (service, replacement) => [
   noTolerance,
   {
     name: "warning member-dead m3",
-    steps: [`on m3: $ systemctl restart ${service}`, ...when("its data is lost", replacement), ...goneForGood],
+    steps: [
+      `on m3: $ journalctl -u ${service} -n 100`,
+      `on m3: $ systemctl restart ${service}`,
+      ...when("its data is lost", replacement),
+      ...goneForGood,
+    ],
   },
 ];
 const ofDev = (names) => ({
@@ -39,7 +44,12 @@ const devSteps = (start, stop, dir?) => [
   noTolerance,
   {
     name: "warning member-dead m3",
-    steps: [start, ...when("its data is lost", [stop, `on m3: ${moveAway(dir)}`, rejoin[2]]), ...goneForGood],
+    steps: [
+      dir ? `on m3: $ tail -n 100 ${dir}.log` : "on m3: Read its log…",
+      start,
+      ...when("its data is lost", [stop, `on m3: ${moveAway(dir)}`, rejoin[2]]),
+      ...goneForGood,
+    ],
   },
 ];
 const withDataDir = (...args) => [{ m1: { args: ["--data-dir=/m1"] }, m3: { args } }, { m3: down }, { m3: down }];
@@ -390,7 +400,7 @@ test.each([
         ],
       },
       "warning member-dead m2",
-      { name: "warning member-dead m3", steps: [restart] },
+      { name: "warning member-dead m3", steps: restart },
     ],
   ],
   [

@@ -76,7 +76,7 @@ const five = { size: 5, all: quorate };
 const lagging = "warning member-lagging m2";
 const outage = [
   "warning member-stalled m2",
-  { name: "warning member-dead m3", steps: ["on m3: $ systemctl restart…"] },
+  { name: "warning member-dead m3", steps: ["on m3: $ journalctl…", "on m3: $ systemctl restart…"] },
 ];
 
 test.each([

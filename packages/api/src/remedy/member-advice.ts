@@ -104,5 +104,11 @@ export function memberAdvice(rows: Rows, member: MemberHealth, hasQuorum: boolea
     return [{ text }, ...(hasQuorum && member.role === "pending-voter" ? [when("that URL is wrong", "remove")] : [])];
   }
   if (member.state !== "unreachable") return [];
-  return ways("restart", when("its data is lost", ...replacementOf(rows, member)), ...succession(rows, member));
+  // A member that exits at each start, as on a full disk, logs the cause and the cure.
+  const repairs = ways(
+    "restart",
+    when("its data is lost", ...replacementOf(rows, member)),
+    ...succession(rows, member),
+  );
+  return [{ actions: ["read-log"] }, ...repairs];
 }

@@ -80,7 +80,7 @@ const table: Readonly<Record<ActionName, (m: AdvisedMachine) => OperatorAction |
         },
   "read-log": (m) => ({
     clause: "read its log, which tells the cause",
-    note: "Look for slow disks, snapshots, refused connections and certificates, and at the last lines before each start.",
+    note: "Look for full or slow disks, snapshots, refused connections and certificates, and at the last lines before each start.",
     run: kubectl(m, "logs --tail=100"),
     local: m.dev ? m.dev.logFile && `tail -n 100 ${shellWord(m.dev.logFile)}` : `journalctl -u ${unit(m)} -n 100`,
   }),
