@@ -8,6 +8,8 @@ export interface CommandShape {
   readonly alias?: string;
   /** Arguments for the usage line. */
   readonly usage: string;
+  /** The tool refuses further words. Without this, the command must use or refuse each word itself. */
+  readonly argumentsMax?: number;
   readonly help: string;
   readonly options: readonly Option[];
 }

@@ -8,8 +8,9 @@ import { CommandError, Exit, type Io } from "./io.ts";
 import { type Option, type OptionRow, toOptions } from "./option.ts";
 import { type Options, ParsedOptions, parseOptions, UsageError, warnOfStrayCharacters } from "./pflag.ts";
 import { unknownCommandText } from "./suggestion.ts";
+import { lineWordsOf, strayValueAdvice, surplusError, surplusIn } from "./surplus-words.ts";
 import { diskText } from "./system-words.ts";
-import { findCommand, helpFor, type HelpPage } from "./tool-help.ts";
+import { findCommand, helpFor, type HelpPage, wordsAt } from "./tool-help.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
 
 /** One command of a tool. */
@@ -37,6 +38,8 @@ export interface Tool<C, Rows extends readonly OptionRow[] = []> extends Omit<To
   readonly options: Rows;
   /** Creates the context of a command after the flags were parsed. */
   prepare(io: Io, options: Options<Rows>, words: readonly string[], command: CommandShape): C | Promise<C>;
+  /** Tells whether the command does what a word after its last argument asks for, also without that word. */
+  usesAnyway?(context: C, command: CommandShape, word: string): Promise<boolean>;
   /** Changes the explanation of an error before it is printed. */
   adapt?(context: C, explanation: string | undefined): string | undefined;
   /** Closes everything that `prepare` and the command opened. */
@@ -79,10 +82,11 @@ function refuseUsage(error: UsageError, page: HelpPage, io: Io): number {
   return Exit.error;
 }
 
+/** @param line all arguments of the tool. `args` lacks the words that name the command. */
 async function runCommand<C, Rows extends readonly OptionRow[]>(
   tool: Tool<C, Rows>,
-  command: Command<C>,
-  args: readonly string[],
+  { command, args }: { readonly command: Command<C>; readonly args: readonly string[] },
+  line: readonly string[],
   io: Io,
 ): Promise<number> {
   const shape = shapeOf(tool);
@@ -105,11 +109,18 @@ async function runCommand<C, Rows extends readonly OptionRow[]>(
     for (const value of [options.get(option)].flat())
       warnOfStrayCharacters(`the value of --${option.name}`, String(value), (text) => io.err(text));
   }
+  const lineWords = lineWordsOf(line, words, wordsAt(line, shape).slice(command.path.length), options.list);
   try {
+    for (const word of surplusIn(lineWords, command.argumentsMax ?? words.length)) {
+      const isUsed = (await tool.usesAnyway?.(context, command, word.text)) === true;
+      if (!isUsed) throw surplusError(command, word, lineWords, options.list);
+    }
     return await command.run(context);
   } catch (error) {
-    if (!(error instanceof CommandError) || tool.adapt === undefined) throw error;
-    throw new CommandError(error.exitCode, error.message, tool.adapt(context, error.explanation));
+    if (!(error instanceof CommandError)) throw error;
+    const explanation =
+      error.explanation ?? (error.exitCode === Exit.badArgs ? strayValueAdvice(lineWords) : undefined);
+    throw new CommandError(error.exitCode, error.message, tool.adapt ? tool.adapt(context, explanation) : explanation);
   } finally {
     await tool.release(context);
   }
@@ -119,6 +130,13 @@ async function runCommand<C, Rows extends readonly OptionRow[]>(
 export function warnOfSplitList(args: readonly string[], io: Io): void {
   const list = splitListIn(args);
   if (list !== undefined) io.err(`Warning: ${JSON.stringify(list)}: ${splitListAdvice}.\n`);
+}
+
+/** Prints the error that ends a command. Returns its exit status. */
+export function reportCommandError({ message, explanation, exitCode }: CommandError, io: Io): number {
+  if (message !== "") io.err(`Error: ${message}\n`);
+  if (explanation !== undefined) io.err(`${explanation}\n`);
+  return exitCode;
 }
 
 /** Runs one invocation. `args` are the arguments without the program's name. Returns the exit status. */
@@ -148,15 +166,13 @@ export async function runTool<C, Rows extends readonly OptionRow[]>(
       );
       return Exit.error;
     }
-    return await runCommand(tool, found.command, found.args, io);
+    return await runCommand(tool, found, args, io);
   } catch (error) {
     if (error instanceof DiskError) {
       io.err(`Error: ${diskText(error)}\n`);
       return Exit.error;
     }
     if (!(error instanceof CommandError)) throw error;
-    if (error.message !== "") io.err(`Error: ${error.message}\n`);
-    if (error.explanation !== undefined) io.err(`${error.explanation}\n`);
-    return error.exitCode;
+    return reportCommandError(error, io);
   }
 }

@@ -109,6 +109,7 @@ async function cleanUp(c: ContextWith<typeof checkOptions>, client: Client, pref
 export const checkPerf: CtlCommand = defineCommand({
   path: ["check", "perf"],
   usage: "[options]",
+  argumentsMax: 0,
   help: "Writes for 60 seconds, tells whether the cluster is fast enough, and deletes these keys",
   options: checkOptions,
   async run(c) {

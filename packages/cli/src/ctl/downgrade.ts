@@ -17,7 +17,9 @@ function command(action: Action, number: number, help: string): CtlCommand {
       const print = c.printer();
       const [target = "", ...rest] = c.args;
       if (hasTarget && target === "") throw new CommandError(Exit.badArgs, "TARGET_VERSION not provided");
-      if (hasTarget && rest.length > 0) throw new CommandError(Exit.badArgs, "too many arguments");
+      // A script may repeat the version of `enable`. That does no harm, because a cluster has only one downgrade.
+      const isStray = !hasTarget && !/^(\d+(\.\d+)+)?$/.test(target);
+      if (isStray || rest.length > 0) throw new CommandError(Exit.badArgs, "too many arguments");
       print(downgradePrintout(action, await c.ask((await c.client()).downgrade(number, hasTarget ? target : ""))));
       return Exit.success;
     },

@@ -75,6 +75,7 @@ async function healthOf(c: Context, endpoint: string): Promise<[EndpointHealth, 
 const health: CtlCommand = defineCommand({
   path: ["endpoint", "health"],
   usage: "",
+  argumentsMax: 0,
   help: "Checks the health of endpoints with a linearizable read",
   options: [clusterOption],
   async run(c) {
@@ -94,6 +95,7 @@ const health: CtlCommand = defineCommand({
 const status: CtlCommand = defineCommand({
   path: ["endpoint", "status"],
   usage: "",
+  argumentsMax: 0,
   help: "Prints the status of endpoints",
   options: [clusterOption],
   async run(c) {
@@ -118,6 +120,7 @@ const status: CtlCommand = defineCommand({
 const hashkv: CtlCommand = defineCommand({
   path: ["endpoint", "hashkv"],
   usage: "",
+  argumentsMax: 0,
   help: "Prints the hash of the data of each endpoint",
   options: [clusterOption, ["rev", "int", "0", "Last revision to include; 0 means all"]],
   async run(c) {

@@ -10,7 +10,8 @@ import {
   type RollCall,
   type Transport,
 } from "@quorate/client";
-import { type EndpointReply, endpointsIn, refusalsOf } from "./gate-refusals.ts";
+import { endpointsIn } from "./endpoints-in.ts";
+import { type EndpointReply, refusalsOf } from "./gate-refusals.ts";
 
 /** A silent endpoint delays the gate by at most this time. Silence is no refusal. */
 const replyMs = 1000;

@@ -9,7 +9,8 @@
  */
 import type { MemberHealth } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
-import { type Endpoint, EndpointError, parseEndpoint, type RollCall } from "@quorate/client";
+import type { Endpoint, RollCall } from "@quorate/client";
+import { endpointsIn } from "./endpoints-in.ts";
 
 /** What an endpoint has done with one read. `no-user`: the member has found no user in the call. */
 export type EndpointReply =
@@ -21,17 +22,6 @@ export interface RefusalFacts extends RollCall {
   /** The IP addresses of host names. A name without an entry equals only itself. */
   readonly addresses: ReadonlyMap<string, readonly string[]>;
 }
-
-/** Leaves out the URLs that are no endpoints. */
-export const endpointsIn = (urls: readonly string[]): Endpoint[] =>
-  urls.flatMap((url) => {
-    try {
-      return parseEndpoint(url);
-    } catch (error) {
-      if (!(error instanceof EndpointError)) throw error;
-      return [];
-    }
-  });
 
 function memberAt(endpoint: Endpoint, { status, presence, addresses }: RefusalFacts): MemberHealth | undefined {
   const namesOf = ({ host }: Endpoint): string[] => [host.toLowerCase(), ...(addresses.get(host) ?? [])];

@@ -14,6 +14,7 @@ const delPauseMs = 2000;
 const put: CtlCommand = defineCommand({
   path: ["put"],
   usage: "[options] <key> <value> (<value> can also be given from stdin)",
+  argumentsMax: 2,
   help: "Sets the value of a key",
   options: putOptions,
   async run(c) {
@@ -34,6 +35,7 @@ async function joinParts(parts: AsyncIterable<RangeResponse>): Promise<RangeResp
 const get: CtlCommand = defineCommand({
   path: ["get"],
   usage: "[options] <key> [range_end]",
+  argumentsMax: 2,
   help: "Gets a key or a range of keys",
   options: [...getOptions, ["stream", "bool", "false", "Receive the keys in parts; needs Quorate or etcd 3.7"]],
   async run(c) {

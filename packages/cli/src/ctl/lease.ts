@@ -92,6 +92,7 @@ const timeToLive: CtlCommand = defineCommand({
 const list: CtlCommand = {
   path: ["lease", "list"],
   usage: "",
+  argumentsMax: 0,
   help: "Lists all leases",
   options: [],
   async run(c) {

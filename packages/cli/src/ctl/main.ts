@@ -30,6 +30,7 @@ import { watchCommands } from "./watch.ts";
 const version: CtlCommand = {
   path: ["version"],
   usage: "",
+  argumentsMax: 0,
   help: "Prints the version",
   options: [],
   async run(c) {

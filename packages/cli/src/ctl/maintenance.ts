@@ -54,6 +54,7 @@ const alarmDisarm: CtlCommand = {
 const defrag: CtlCommand = defineCommand({
   path: ["defrag"],
   usage: "",
+  argumentsMax: 0,
   help: "Defragments the databases of the endpoints one after the other, to free disk space",
   options: [clusterOption],
   async run(c) {

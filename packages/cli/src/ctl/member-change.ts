@@ -198,11 +198,11 @@ const cancel: CtlCommand = {
 const history: CtlCommand = {
   path: ["member", "history"],
   usage: "",
+  argumentsMax: 0,
   help: "Shows the last membership changes: when, who asked, and what the cluster could lose before and after",
   options: [],
   async run(c) {
     const form = formOf(c);
-    if (c.args.length > 0) throw new CommandError(Exit.badArgs, "member history command accepts no arguments");
     const operations = await askQuorate(
       (await c.client()).membership.history(),
       "If the cluster has a member of this release, ask that one.",

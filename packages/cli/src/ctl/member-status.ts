@@ -42,6 +42,7 @@ async function passGate(c: Context, form: string, request: GateRequest): Promise
 export const memberStatus: CtlCommand = defineCommand({
   path: ["member", "status"],
   usage: "[options]",
+  argumentsMax: 0,
   help: "Shows the health of each member, and what the cluster can lose now; works without a quorum",
   options: gateOptions,
   async run(c) {
@@ -49,7 +50,6 @@ export const memberStatus: CtlCommand = defineCommand({
     if (!["simple", "table", "json", "protobuf"].includes(form)) {
       throw new CommandError(Exit.badFeature, "unsupported output format", "Use -w simple, table, json or protobuf.");
     }
-    if (c.args.length > 0) throw new CommandError(Exit.badArgs, "member status command accepts no arguments");
     const request = gateRequestOf(c);
     if (request === undefined) print(c, form, await c.ask((await c.statusClient()).clusterStatus()));
     else await passGate(c, form, request);

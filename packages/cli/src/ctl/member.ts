@@ -123,6 +123,7 @@ const promote: CtlCommand = {
 const list: CtlCommand = defineCommand({
   path: ["member", "list"],
   usage: "",
+  argumentsMax: 0,
   help: "Lists all members: ID, status, name, peer URLs, client URLs, is learner",
   options: [["consistency", "string", "l", "l for linearizable, s for serializable (may be outdated)"]],
   async run(c) {

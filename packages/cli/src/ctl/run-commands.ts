@@ -9,6 +9,7 @@ import type { CommandShape } from "../tool-shape.ts";
 import type { CtlCommand } from "./command.ts";
 import { Context } from "./context.ts";
 import { type CtlOptions, type GlobalFlag, globalOptions } from "./global-options.ts";
+import { usesEndpointAnyway } from "./used-endpoints.ts";
 
 /** `--peers` does not read `ETCDCTL_PEERS`, because old versions of etcdctl had client URLs in that variable. */
 const optionsWithVariables = toOptions(globalOptions).filter(({ name }) => name !== "peers");
@@ -73,6 +74,7 @@ const quoratectl: Omit<Tool<Context, typeof globalOptions>, "commands"> = {
   note: "Each global option can also be set with an environment variable, for example --endpoints with ETCDCTL_ENDPOINTS. A flag wins over its variable.\n",
   options: globalOptions,
   prepare: prepareContext,
+  usesAnyway: usesEndpointAnyway,
   adapt: (context, explanation) => context.finalExplanation(explanation),
   release: (context) => context.close(),
 };

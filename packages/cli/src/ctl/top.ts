@@ -8,10 +8,10 @@ import type { CtlCommand } from "./command.ts";
 export const top: CtlCommand = defineCommand({
   path: ["top"],
   usage: "",
+  argumentsMax: 0,
   help: "Samples all members, and shows calls, bytes, time and open watches by client and by prefix",
   options: [["duration", "duration", "3s", "How long the members count; at most 1m"]],
   async run(c) {
-    if (c.args.length > 0) throw new CommandError(Exit.badArgs, "top accepts no arguments");
     const durationMs = Math.floor(c.options.duration);
     if (durationMs < 1 || durationMs > sampleMsMax)
       throw new CommandError(Exit.badArgs, "--duration must be from 1ms to 1m");

@@ -9,9 +9,11 @@ import { splitWords } from "./line-words.ts";
 import { parseDecimal } from "../numbers.ts";
 import { delOptions, delRequest, getOptions, getRequest, putOptions, putRequest } from "./kv-requests.ts";
 
-function invalid(message: string): CommandError {
-  return new CommandError(Exit.invalidInput, message);
+function invalid(message: string, advice?: string): CommandError {
+  return new CommandError(Exit.invalidInput, message, advice);
 }
+
+const ignoring = (what: string, rest: string): string => `${what}; it would ignore ${JSON.stringify(rest)}`;
 
 const results: ReadonlyMap<string, number> = new Map([
   ["=", CompareResult.EQUAL],
@@ -55,6 +57,9 @@ function split(line: string): Parts {
   if (operator === null) throw found(key.value, "", none);
   const value = goUnquotePrefix(key.rest.slice(operator[0].length));
   if (value === undefined) throw found(key.value, operator[1] as string, none);
+  const rest = value.rest.trim();
+  if (rest !== "")
+    throw invalid(ignoring(`malformed comparison: ${line}`, rest), "Write each comparison on a line of its own.");
   return { target, key: key.value, operator: operator[1] as string, value: value.value };
 }
 
@@ -87,13 +92,21 @@ export async function parseOperation(line: string, io: Pick<Io, "err" | "sleep">
       throw error instanceof UsageError ? invalid(`invalid txn request: ${line}`) : error;
     }
   };
+  const twoArgsOf = (options: Options): string[] => {
+    const args = argsOf(options);
+    if (args[2] === undefined) return args;
+    throw invalid(
+      ignoring(`invalid txn request: ${line}`, args[2]),
+      "Put a key or a value with spaces in quotation marks.",
+    );
+  };
   if (words[0] === "get") {
     const options = defaultOptions(getOptions);
-    return { requestRange: full(getRequest(argsOf(options), options)) };
+    return { requestRange: full(getRequest(twoArgsOf(options), options)) };
   }
   if (words[0] === "put") {
     const options = defaultOptions(putOptions);
-    return { requestPut: full(await putRequest(argsOf(options), options, async () => none)) };
+    return { requestPut: full(await putRequest(twoArgsOf(options), options, async () => none)) };
   }
   if (words[0] !== "del") throw invalid(`invalid txn request: ${line}`);
   const options = defaultOptions(delOptions);

@@ -1,6 +1,7 @@
 /** Parses the arguments of a watch, from the command line or from a line in interactive mode. */
 import type { WatchRequest } from "@quorate/client";
 import { prefixEnd } from "@quorate/client";
+import { mayHaveLostBytes } from "../arguments.ts";
 import { CommandError, Exit, type Io } from "../io.ts";
 import { defaultOptions, type Options, parseOptions, UsageError } from "../pflag.ts";
 import { textToBytes } from "../byte-text.ts";
@@ -26,8 +27,10 @@ function badArgs(message: string): CommandError {
 
 /** Returns the key and the range end from the environment variables. */
 export function variableWords(variables: Io["variables"]): readonly string[] {
-  const key = variables["ETCDCTL_WATCH_KEY"] ?? "";
-  const rangeEnd = variables["ETCDCTL_WATCH_RANGE_END"] ?? "";
+  const [key = "", rangeEnd = ""] = ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"].map((name) => {
+    if (!mayHaveLostBytes(variables[name] ?? "")) return variables[name];
+    throw badArgs(`${name} is not UTF-8, or has the character U+FFFD; give such a key as an argument`);
+  });
   if (key !== "") return rangeEnd === "" ? [key] : [key, rangeEnd];
   if (rangeEnd === "") return [];
   throw badArgs(`ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=${goQuote(rangeEnd)}`);

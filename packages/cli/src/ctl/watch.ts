@@ -83,6 +83,7 @@ function runLine(
   };
   if (name === undefined) return refuse(`: ${line} (watch and progress supported)`);
   if (name === "progress") {
+    if (args.length > 0) return refuse(` ${line} (progress takes no arguments)`);
     client.requestProgress();
     return undefined;
   }
@@ -104,6 +105,11 @@ function runLine(
 
 /** Runs lines from stdin until one fails, or until the command of a watch fails. */
 async function interact(c: Context, fromVariables: readonly string[]): Promise<never> {
+  const [word] = c.args;
+  if (word !== undefined) {
+    const message = `watch --interactive takes no arguments, so it would ignore ${JSON.stringify(word)}`;
+    throw new CommandError(Exit.badArgs, message, "Write each watch as a line on standard input, as in: watch KEY");
+  }
   c.printer();
   const client = await c.lastingClient();
   return new Promise((_, reject) => {

@@ -1,6 +1,6 @@
 /** `quorate gateway start` forwards TCP connections to the members of a cluster. */
 import { InvariantError } from "@quorate/base";
-import { CommandError, Exit, type Io } from "../io.ts";
+import type { Io } from "../io.ts";
 import { nodeIo } from "../node-io.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
 import { gatewayOptions } from "./gateway-options.ts";
@@ -10,6 +10,7 @@ import { userOption } from "./own-user.ts";
 const start: Command<GatewayContext> = {
   path: ["start"],
   usage: "",
+  argumentsMax: 0,
   help: "Starts the gateway",
   options: [],
   run: async (c) => await (await import("./gateway-start.ts")).startGatewayCommand(c),
@@ -28,11 +29,7 @@ export function runGateway(args: readonly string[], io: Io = nodeIo(connectNowhe
     note: "",
     commands: [start],
     options: [...gatewayOptions, userOption],
-    prepare: (own, given, words) => {
-      const [word] = words;
-      if (word !== undefined) throw new CommandError(Exit.error, `unexpected argument ${JSON.stringify(word)}`);
-      return { io: own, options: given, args: ["gateway", ...args] };
-    },
+    prepare: (own, given) => ({ io: own, options: given, args: ["gateway", ...args] }),
     release: async () => undefined,
   };
   return runTool(tool, args, io);

@@ -1,6 +1,6 @@
 /** `quorate grpc-proxy start` forwards gRPC calls to a cluster. */
 import { InvariantError } from "@quorate/base";
-import { CommandError, Exit, type Io } from "../io.ts";
+import type { Io } from "../io.ts";
 import { nodeIo } from "../node-io.ts";
 import { type Command, runTool, type Tool } from "../tool.ts";
 import { inertProxyOptions, proxyOptions } from "./grpc-proxy-options.ts";
@@ -10,6 +10,7 @@ import { userOption } from "./own-user.ts";
 const start: Command<ProxyCommandContext> = {
   path: ["start"],
   usage: "",
+  argumentsMax: 0,
   help: "Starts the proxy",
   options: [],
   run: async (c) => await (await import("./grpc-proxy-start.ts")).startGrpcProxyCommand(c),
@@ -29,11 +30,7 @@ export function runGrpcProxy(args: readonly string[], io: Io = nodeIo(connectNow
     note: "",
     commands: [start],
     options,
-    prepare: (own, given, words) => {
-      const [word] = words;
-      if (word !== undefined) throw new CommandError(Exit.error, `unexpected argument ${JSON.stringify(word)}`);
-      return { io: own, options: given };
-    },
+    prepare: (own, given) => ({ io: own, options: given }),
     release: async () => undefined,
   };
   return runTool(tool, args, io);

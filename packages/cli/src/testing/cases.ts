@@ -391,7 +391,6 @@ const upkeep: readonly Case[] = [
   { args: ["defrag"], replies: defragmented },
   { args: ["defrag", "-w", "json"], replies: defragmented },
   { args: ["defrag", "-w", "bogus"], replies: defragmented },
-  { args: ["defrag", "x", "y"], replies: defragmented },
   { args: ["defrag"], replies: { [MaintenanceMethods.defragment]: [refused(2, "write db: no space left on device")] } },
   { args: ["defrag"], replies: { [MaintenanceMethods.defragment]: [refused(7, "etcdserver: permission denied")] } },
   {

@@ -16,6 +16,7 @@ import { walCommands } from "./wal-dump.ts";
 const version: UtlCommand = {
   path: ["version"],
   usage: "",
+  argumentsMax: 0,
   help: "Prints the version",
   options: [],
   async run(c) {

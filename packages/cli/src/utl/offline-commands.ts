@@ -34,6 +34,7 @@ export const offlineCommands: readonly UtlCommand[] = [
   defineCommand({
     path: ["defrag"],
     usage: "",
+    argumentsMax: 0,
     help: "Defragments the database of a stopped member",
     options: [dataDirOption],
     run: async (c) => await (await import("./offline.ts")).runDefrag(c),
@@ -41,6 +42,7 @@ export const offlineCommands: readonly UtlCommand[] = [
   defineCommand({
     path: ["migrate"],
     usage: "",
+    argumentsMax: 0,
     help: "Converts the database of a stopped member for another version of etcd",
     options: [dataDirOption, ...migrateOptions],
     run: async (c) => await (await import("./offline.ts")).runMigrate(c),

@@ -1,0 +1,12 @@
+import { type Endpoint, EndpointError, parseEndpoint } from "@quorate/client";
+
+/** Leaves out the texts that are no endpoints. */
+export const endpointsIn = (texts: readonly string[]): Endpoint[] =>
+  texts.flatMap((text) => {
+    try {
+      return parseEndpoint(text);
+    } catch (error) {
+      if (!(error instanceof EndpointError)) throw error;
+      return [];
+    }
+  });
