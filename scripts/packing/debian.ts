@@ -53,7 +53,9 @@ function derivedFiles(unpacked: string, build: string): Files {
       (name) => [`usr/lib/systemd/system/${name}`, packagedUnit(read(`deploy/${name}`))] as const,
     ),
     // Small systems leave out /usr/share/doc, so the scripts must not need it.
-    ...["member.env", "backup.env"].map((name) => [`usr/share/quorate/${name}`, read(`deploy/${name}`)] as const),
+    ...["member.env", "backup.env", "needrestart.conf"].map(
+      (name) => [`usr/share/quorate/${name}`, read(`deploy/${name}`)] as const,
+    ),
     ...["postinst", "prerm", "postrm"].map(
       (name) => [`DEBIAN/${name}`, read(`deploy/debian/${name}`).replaceAll("@BUILD@", build)] as const,
     ),

@@ -1,5 +1,6 @@
 /** The package and the archive in a root that has only Debian's essential packages, and then the declared ones. */
 import { readdirSync } from "node:fs";
+import { dirname } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { blocksOf } from "../e2e/support/machines.ts";
 import { scopeOfTest } from "../library/support.ts";
@@ -30,6 +31,7 @@ const putAndGet = [
   // No line of the log may ask for a program that is missing.
   "! grep -i flock /tmp/log",
 ];
+const override = "/etc/needrestart/conf.d/quorate.conf";
 const served = { code: 0, stdout: "k\nv\n" };
 
 describe.skipIf(!canBootDebian)("a root with only Debian's essential packages", { timeout }, () => {
@@ -43,6 +45,15 @@ describe.skipIf(!canBootDebian)("a root with only Debian's essential packages", 
     const install = "dpkg -i quorate_*.deb > /dev/null";
     expect(await shell(install)).toMatchObject({ code: 1, stderr: expect.stringContaining("depends on libatomic1") });
     expect(await shell(installDeclared, install, ...putAndGet)).toMatchObject(served);
+  });
+
+  test("the package takes its override for needrestart with it, and keeps that of an operator", async () => {
+    const shell = await newRoot();
+    const [install, purge] = ["dpkg -i quorate_*.deb > /dev/null", "dpkg --purge quorate > /dev/null"];
+    const shipped = [installDeclared, install, `test -s ${override}`, purge, "test ! -e /etc/needrestart"];
+    expect(await shell(...shipped)).toMatchObject({ code: 0 });
+    const own = [`mkdir -p ${dirname(override)}; echo '# mine' > ${override}`, install, purge, `cat ${override}`];
+    expect(await shell(...own)).toMatchObject({ code: 0, stdout: "# mine\n" });
   });
 
   test("no package is written for a program that needs an undeclared library", async () => {
@@ -66,5 +77,6 @@ describe.skipIf(!canBootDebian)("a root with only Debian's essential packages", 
     expect(await shell(install)).toMatchObject({ code: 127, stderr: expect.stringContaining("libatomic.so.1") });
     expect(await shell("ls /usr/local/bin")).toMatchObject({ code: 0, stdout: "" });
     expect(await shell(installDeclared, `{ ${install} } > /dev/null`, ...putAndGet)).toMatchObject(served);
+    expect(await shell(`cmp /opt/quorate-*/deploy/needrestart.conf ${override}`)).toMatchObject({ code: 0 });
   });
 });
