@@ -52,15 +52,22 @@ export class DebianMachine {
 
 const network = "ip link add lan type bridge; ip address add 10.0.0.254/24 dev lan; ip link set lan up";
 
+/** As Debian's installer writes it. */
+const hostsFile = (name: string): string => `127.0.0.1 localhost
+127.0.1.1 ${name}
+::1 localhost ip6-localhost ip6-loopback
+ff02::1 ip6-allnodes
+ff02::2 ip6-allrouters`;
+
 const boot = ({ name, address }: DebianMachine, root: string, { folder }: Built): string => `
   ip netns add ${name}; ip link add ${name} master lan up type veth peer name eth0 netns ${name}
   ip -n ${name} address add ${address}/24 dev eth0
   ip -n ${name} link set lo up; ip -n ${name} link set eth0 up; ip -n ${name} route add default via 10.0.0.254
   mkdir ~/${name}; cd ~/${name}; tar -xf '${root}' --exclude='./dev/*'; cp '${folder}'/*.deb root
-  echo ${name} > etc/hostname; echo 127.0.0.1 localhost > etc/hosts; : > etc/resolv.conf
+  echo ${name} > etc/hostname; echo '${hostsFile(name)}' > etc/hosts; : > etc/resolv.conf
   tr -d - < /proc/sys/kernel/random/uuid > etc/machine-id
   podman run --detach --name=${name} --hostname=${name} --systemd=always --network=ns:/run/netns/${name} \
-    --no-hosts --dns=none --http-proxy=false --cap-add=SYS_ADMIN,NET_ADMIN --rootfs ~/${name} /sbin/init`;
+    --no-hosts --dns=none --http-proxy=false --cap-add=SYS_ADMIN,NET_ADMIN,SYS_PTRACE --rootfs ~/${name} /sbin/init`;
 
 export interface DebianMachines {
   readonly machines: readonly [DebianMachine, DebianMachine, DebianMachine];
@@ -71,7 +78,7 @@ export interface DebianMachines {
 /** Packs this clone, boots the machines, and installs the package with apt. No member is set up. */
 export async function bootDebianMachines(scope: Scope): Promise<DebianMachines> {
   const built = await buildPackage(scope);
-  const root = await minimalRoot(["apt", "systemd", "systemd-sysv"], built.dependencies);
+  const root = await minimalRoot(["apt", "systemd", "systemd-sysv"], [...built.dependencies, "needrestart"]);
   const host = await Host.start(scope);
   await host.run(network);
   const machines = [new DebianMachine(host, 1), new DebianMachine(host, 2), new DebianMachine(host, 3)] as const;

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { blocksOf, documentedSettings, forMember } from "../e2e/support/machines.ts";
 import { environmentFiles } from "../../packages/cli/src/testing/environment-files.ts";
 import { repositoryRoot, Scope } from "../support/index.ts";
-import { bootDebianMachines, type DebianMachines } from "./debian-machines.ts";
+import { bootDebianMachines, type DebianMachine, type DebianMachines } from "./debian-machines.ts";
 import { canBootDebian } from "./debian-root.ts";
-import { member, serves, until, waits, write } from "./systemd.ts";
+import { follows, member, serves, until, waits, write } from "./systemd.ts";
 
 const timeout = 900_000;
 const scope = new Scope();
@@ -15,9 +15,31 @@ let host: DebianMachines["host"];
 
 const settings = "/etc/quorate/member.env";
 const [playbook] = blocksOf("systemd.md", "Restart all members");
+const [timerScript] = blocksOf("systemd.md", "Restart from a timer");
 const onAll = (...lines: string[]) => Promise.all(machines.map((machine) => machine.run(...lines)));
 const pids = () => onAll("systemctl show -P MainPID quorate");
 const typo = `sed -i s,/quorate/data,/quorate/dtaa, ${settings}`;
+/** Gives each machine a certificate of a CA of the operator, and the certificate of another CA. alice gets one too. */
+const issueCertificates = `
+  mkdir ~/tls; cd ~/tls
+  new() { name=$1; shift; openssl req -x509 -newkey ed25519 -nodes -subj /CN=$name -keyout $name.key -out $name.pem "$@"; }
+  issue() { new "$@" -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE; }
+  new ca; new other-ca; issue alice
+  cp ca.pem ~/m1/root/alice; cp alice.pem ~/m1/root/alice/cert.pem; cp alice.key ~/m1/root/alice/key.pem
+  for n in 1 2 3; do
+    issue member -addext subjectAltName=IP:10.0.0.$n
+    install -m 600 ca.pem other-ca.pem member.pem member.key ~/m$n/etc/quorate
+  done`;
+const withOwnCertificates = ({ name, address }: DebianMachine): string => `ETCD_NAME=${name}
+ETCD_DATA_DIR=/var/lib/quorate/own
+ETCD_INITIAL_CLUSTER=m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380
+ETCD_LISTEN_PEER_URLS=http://${address}:2380
+ETCD_INITIAL_ADVERTISE_PEER_URLS=http://${address}:2380
+ETCD_LISTEN_CLIENT_URLS=https://${address}:2379
+ETCD_ADVERTISE_CLIENT_URLS=https://${address}:2379
+ETCD_CERT_FILE=/etc/quorate/member.pem
+ETCD_KEY_FILE=/etc/quorate/member.key
+ETCD_TRUSTED_CA_FILE=/etc/quorate/ca.pem`;
 const startTimeout = (seconds: number): string =>
   `printf '[Unit]\\nJobRunningTimeoutSec=${seconds}\\n' > /etc/systemd/system/quorate.service.d/time.conf; systemctl daemon-reload`;
 
@@ -58,6 +80,17 @@ describe.skipIf(!canBootDebian)("three minimal Debian machines", { timeout }, ()
   beforeAll(async () => {
     ({ machines, host } = await bootDebianMachines(scope));
   }, timeout);
+
+  test("a member without flags serves quoratectl, although localhost is also ::1", async () => {
+    const lines = [
+      "getent ahosts localhost | grep -q ^::1",
+      "mkdir /tmp/first; cd /tmp/first; quorate 2> log &",
+      "trap 'kill $!; wait' EXIT",
+      until(`grep -qs "${serves}" /tmp/first/log`),
+      "quoratectl put a b",
+    ];
+    expect(await machines[0].run(...lines)).toBe("OK\n");
+  });
 
   test("the guide for systemd leads from the installed package to a cluster in which each member serves", async () => {
     const [m1, m2, m3] = machines;
@@ -129,6 +162,68 @@ describe.skipIf(!canBootDebian)("three minimal Debian machines", { timeout }, ()
     expect(outcome).toMatchObject({ code: 1, stderr: expect.stringContaining(text) });
     expect(await pids()).toEqual(before);
     expect(await onAll("ls /var/lib/quorate")).toEqual(["data\n", "data\n", "data\n"]);
+  });
+
+  /** All machines get the setting. The playbook must restart only m1, and must work again after the repair. */
+  async function expectStopAtFirstMachine(setting: string): Promise<void> {
+    onTestFinished(restoreSettings);
+    await onAll(`echo ${setting} >> ${settings}`);
+    const before = await pids();
+    const outcome = await atDesk(playbook);
+    expect(outcome).toMatchObject({ code: 1, stderr: expect.stringContaining("10.0.0.1:2379") });
+    expect((await pids()).map((pid, at) => pid === before[at])).toEqual([false, true, true]);
+    expect(await atDesk("quoratectl put k v")).toMatchObject({ code: 0 });
+    // A playbook without the last step stops at its next gate.
+    expect(await atDesk("quoratectl member status --can-stop m2")).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("m1 refuses this client at 10.0.0.1:2379"),
+    });
+    await restoreSettings();
+    expect(await atDesk(playbook)).toMatchObject({ code: 0, stdout: expect.not.stringContaining("Healthy voters") });
+  }
+
+  test("the playbook stops at the first machine if a listen URL on loopback locks the clients out", async () => {
+    await expectStopAtFirstMachine("ETCD_LISTEN_CLIENT_URLS=https://127.0.0.1:2379");
+  });
+
+  test("three timers that fire together restart one member at a time under their lock, and no write fails", async () => {
+    for (const other of machines.slice(1))
+      for (const path of ["/root/alice", "/root/.profile"]) await machines[0].copyTo(other, path);
+    const before = await pids();
+    await underLoad(async () => {
+      await Promise.all(
+        machines.map(({ name, address }, at) =>
+          machines[at].run(timerScript.replace("m1", name).replace("10.0.0.1", address)),
+        ),
+      );
+    });
+    for (const [at, pid] of (await pids()).entries()) expect(pid).not.toBe(before[at]);
+    // The machines share the clock of their kernel.
+    const outages = await onAll(
+      "for at in ActiveExit ActiveEnter; do systemctl show -P ${at}TimestampMonotonic quorate; done",
+    );
+    const times = outages.map((text) => text.trim().split("\n").map(Number)).sort(([a], [b]) => a - b);
+    expect(times.flat()).toEqual(times.flat().sort((a, b) => a - b));
+  });
+
+  test("after apt has replaced a library, needrestart restarts the backup agent, and only lists the member", async () => {
+    const [m1] = machines;
+    onTestFinished(() => m1.run("systemctl stop quorate-backup; apt-get purge -y needrestart"));
+    const [target, agentSettings, issue, start, check] = blocksOf("backup.md", "Run the agent");
+    const follow = until(`journalctl -u quorate-backup | grep -q "${follows}"`);
+    await m1.run(target, write("/etc/quorate/backup.env", agentSettings), issue, start, follow);
+    await m1.run("apt-get install -y needrestart");
+    const bothPids = async () => (await m1.run("systemctl show -P MainPID quorate quorate-backup")).split(/\s+/, 2);
+    const patch = "NEEDRESTART_MODE=a apt-get install -y --reinstall libatomic1 2>&1";
+    const [ofMember, ofAgent] = await bothPids();
+    expect(await m1.run(patch)).toMatch(/restarts being deferred:[^]*systemctl restart quorate\.service/);
+    expect(await bothPids()).toEqual([ofMember, expect.not.stringMatching(`^(${ofAgent}|0)$`)]);
+    expect(await m1.run("quoratectl put after-patch v", check)).toContain("the cluster had the same keys");
+    // Without the override, the same patch restarts the member.
+    const override = "/etc/needrestart/conf.d/quorate.conf";
+    await m1.run(`mv ${override} /root`, patch, `mv /root/quorate.conf ${override}`);
+    expect((await bothPids())[0]).not.toBe(ofMember);
+    await m1.run("quoratectl member status --wait 1m");
   });
 
   test("the check reads drop-ins, and takes no variable of the shell for one of the unit", async () => {
@@ -206,5 +301,22 @@ describe.skipIf(!canBootDebian)("three minimal Debian machines", { timeout }, ()
     await host.run("ip link set m2 up; ip link set m3 up");
     for (const machine of [m2, m3]) await machine.run("systemctl start quorate");
     expect(await m1.run("quoratectl member status --wait 1m > /dev/null; quoratectl get k")).toBe("k\nv\n");
+  });
+
+  // The cluster key excludes this setting, so the machines get another cluster.
+  test("with own certificates, the playbook stops at the first machine if a wrong CA locks the clients out", async () => {
+    await onAll("systemctl stop quorate");
+    await host.run(issueCertificates);
+    await Promise.all(
+      machines.map((machine) =>
+        machine.run(
+          member(withOwnCertificates(machine)),
+          `chown quorate /etc/quorate/*.pem /etc/quorate/member.key; cp -p ${settings} /root`,
+          "systemctl start quorate",
+        ),
+      ),
+    );
+    expect(await atDesk("quoratectl member status --wait 1m")).toMatchObject({ code: 0 });
+    await expectStopAtFirstMachine("ETCD_TRUSTED_CA_FILE=/etc/quorate/other-ca.pem");
   });
 });
