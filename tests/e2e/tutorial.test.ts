@@ -3,14 +3,14 @@ import { dirname } from "node:path";
 import { expect, test } from "vitest";
 import { scopeOfTest } from "../library/support.ts";
 import { ownBinary } from "../support/index.ts";
-import { canHaveOwnNetwork, OwnNetwork } from "../support/own-network.ts";
+import { canHaveOwnNetwork, localhostLines, OwnNetwork } from "../support/own-network.ts";
 import { blocksOf } from "./support/machines.ts";
 
-test.runIf(canHaveOwnNetwork)(
-  "the tutorial bootstraps a cluster, replaces a lost disk, recovers the quorum, and cleans up",
+test.runIf(canHaveOwnNetwork).each(Object.keys(localhostLines))(
+  "the tutorial bootstraps a cluster, replaces a lost disk, recovers the quorum, and cleans up, if localhost has %s",
   { timeout: 300_000 },
-  async () => {
-    const machine = await new OwnNetwork(scopeOfTest()).add("box");
+  async (localhost) => {
+    const machine = await new OwnNetwork(scopeOfTest(), localhost).add("box");
     const script = blocksOf("tutorial.md")
       .join("")
       .replace("npm run setup\n", "")

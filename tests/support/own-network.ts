@@ -11,6 +11,12 @@ const namespaces = ["--net", "--mount", "--uts"];
 export const canHaveOwnNetwork: boolean =
   spawnSync("unshare", [...namespaces, "ip", "link", "add", "hub", "type", "bridge"]).status === 0;
 
+/** The lines for `localhost` in a hosts file. Docker and macOS have those of Debian. */
+export const localhostLines = {
+  "only IPv4": ["127.0.0.1 localhost"],
+  "IPv4 and IPv6": ["127.0.0.1 localhost", "::1 localhost ip6-localhost ip6-loopback"],
+};
+
 export interface Machine {
   readonly name: string;
   /** Its programs start here. */
@@ -25,13 +31,15 @@ export class OwnNetwork {
   /** For the programs that start from now on. */
   env: Record<string, string> = {};
   readonly #scope: Scope;
+  readonly #localhost: readonly string[];
   readonly #folder: string;
   readonly #addresses = new Map<string, string>();
   #lastAddress = 0;
   /** Runs a script on the machine that has the bridge. */
   #atHub: ((script: string) => void) | undefined;
 
-  constructor(scope: Scope) {
+  constructor(scope: Scope, localhost: keyof typeof localhostLines = "IPv4 and IPv6") {
+    this.#localhost = localhostLines[localhost];
     this.#scope = scope;
     this.#folder = scope.dir("network");
   }
@@ -50,8 +58,8 @@ export class OwnNetwork {
     const move = () => {
       this.#addresses.set(name, `192.0.2.${++this.#lastAddress}`);
       here(`ip address flush eth0; ip address add ${this.#addresses.get(name)}/24 dev eth0`);
-      const lines = [["localhost", "127.0.0.1"], ...this.#addresses].map(([host, address]) => `${address} ${host}\n`);
-      writeFileSync(hosts, lines.join(""));
+      const lines = [...this.#addresses].map(([host, address]) => `${address} ${host}`);
+      writeFileSync(hosts, [...this.#localhost, ...lines, ""].join("\n"));
     };
     move();
     here(`hostname ${name}; ip link set lo up; ip link set eth0 up; mount --bind "$0" /etc/hosts`);

@@ -1,5 +1,6 @@
 import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import type { ConnectionAdmission } from "./connection-budget.ts";
+import { toBindOptions } from "./names/index.ts";
 import { listenBacklog, probeWhenIdle } from "./tcp.ts";
 import type { TlsGate } from "./tls/index.ts";
 
@@ -22,6 +23,7 @@ export class Port {
   readonly #handlers: PortHandlers;
   /** Connections that have not sent a byte yet. */
   readonly #silent: Set<Socket> = new Set();
+  #isClosed = false;
 
   constructor(handlers: PortHandlers) {
     this.#handlers = handlers;
@@ -31,13 +33,15 @@ export class Port {
   /**
    * Starts to listen.
    *
-   * @returns the port number, 0 for a unix socket.
+   * @returns the port number, 0 for a unix socket or if the port was closed meanwhile.
    * @throws the system's error if the address is not available.
    */
-  open(address: ListenOptions): Promise<number> {
-    return new Promise((resolve, reject) => {
+  async open(address: ListenOptions): Promise<number> {
+    const options = await toBindOptions(address);
+    if (this.#isClosed) return 0;
+    return await new Promise((resolve, reject) => {
       this.#server.once("error", reject);
-      this.#server.listen({ ...address, backlog: listenBacklog }, () => {
+      this.#server.listen({ ...options, backlog: listenBacklog }, () => {
         this.#server.off("error", reject);
         // The system could not accept one connection, for example for lack of memory. Without a listener, Node would end
         // the process.
@@ -89,6 +93,7 @@ export class Port {
 
   /** Stops accepting connections. Connections that a handler has already received stay open. */
   close(): void {
+    this.#isClosed = true;
     this.#server.close();
     for (const socket of this.#silent) socket.destroy();
   }

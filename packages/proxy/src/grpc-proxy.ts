@@ -1,7 +1,6 @@
 /** A gRPC proxy in front of a cluster. */
 import {
   type Clock,
-  listenHost,
   type Logger,
   MemoryPool,
   newScheduler,
@@ -270,7 +269,7 @@ class GrpcProxy {
         : { budget, plain: accept },
     );
     try {
-      await port.open({ port: address.port, host: listenHost(address.host) });
+      await port.open({ port: address.port, host: address.host });
     } catch (error) {
       throw new GatewayError(`listen tcp ${addressText(address)}: ${networkText(error)}`, { cause: error });
     }

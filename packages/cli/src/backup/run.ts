@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { AgentClock, agentSecret, metricsText, newMetrics, openTarget, periodMs, runAgent } from "@quorate/backup";
-import { errorText, hexId, listenHost, type Logger, parseHexId } from "@quorate/base";
+import { errorText, hexId, type Logger, parseHexId } from "@quorate/base";
 import { Client } from "@quorate/client";
-import { decodeText, limitYoungGeneration, NodeClock } from "@quorate/platform";
+import { decodeText, limitYoungGeneration, NodeClock, toBindOptions } from "@quorate/platform";
 import type { ContextWith } from "../ctl/context.ts";
 import { CommandError, Exit } from "../io.ts";
 import { consoleLogger } from "../utl/console-logger.ts";
@@ -70,7 +70,7 @@ async function serveMetrics(c: RunContext, text: () => string): Promise<void> {
     else response.writeHead(200, { "content-type": "text/plain; version=0.0.4" }).end(text());
   });
   try {
-    await once(server.listen(Number(port), listenHost(host)), "listening");
+    await once(server.listen(await toBindOptions({ host, port: Number(port) })), "listening");
   } catch (error) {
     throw badArgs(`--metrics-addr: ${errorText(error)}`);
   }

@@ -5,7 +5,7 @@ import { errorText } from "@quorate/base";
 import { EndpointError, InputError, parseEndpoint, type TlsOptions } from "@quorate/client";
 import { diskErrorText } from "@quorate/datadir";
 import { type MachineExit, supervise } from "@quorate/machine";
-import { ZapLogger } from "@quorate/platform";
+import { toBindOptions, ZapLogger } from "@quorate/platform";
 import { flagsLauncher, type Launcher } from "@quorate/daemon";
 import { listenAsAdvertised, type QuorateServer, startPasswordThread } from "@quorate/server";
 import { readCommand } from "@quorate/config";
@@ -35,7 +35,7 @@ export interface MemberEnd {
 async function withFreePort(url: string): Promise<string> {
   if (!url.endsWith(":0")) return url;
   const probe = createServer((socket) => socket.end());
-  await once(probe.listen(0, parseEndpoint(url).host), "listening");
+  await once(probe.listen(await toBindOptions({ host: parseEndpoint(url).host, port: 0 })), "listening");
   const { address, port } = probe.address() as AddressInfo;
   await once(connect(port, address).resume(), "close").catch(() => undefined);
   await once(probe.close(), "close");

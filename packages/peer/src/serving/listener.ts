@@ -6,8 +6,8 @@ import {
 } from "node:http";
 import { type AddressInfo, createServer as createTcpServer, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { type Clock, listenHost, type Logger } from "@quorate/base";
-import { InputBudget, TlsGate, type TlsPolicy } from "@quorate/platform";
+import type { Clock, Logger } from "@quorate/base";
+import { InputBudget, TlsGate, type TlsPolicy, toBindOptions } from "@quorate/platform";
 import { listenBacklog } from "@quorate/platform/tcp";
 import { PeerConnectionLimits } from "./connection-limits.ts";
 import { mayBeFromPage } from "./web-pages.ts";
@@ -82,16 +82,16 @@ class Listener {
   }
 
   /** @throws Error with the address and the reason. */
-  open(): Promise<void> {
+  async open(): Promise<void> {
     const { hostname, port, socketPath } = this.#target;
-    return new Promise((resolve, reject) => {
+    const address = await toBindOptions(socketPath === undefined ? { host: hostname, port } : { path: socketPath });
+    await new Promise<void>((resolve, reject) => {
       this.#server.once("error", (cause: NodeJS.ErrnoException) => {
         const where = socketPath ?? this.#target.authority;
         reject(
           new Error(`listen ${socketPath === undefined ? "tcp" : "unix"} ${where}: ${bindError(cause)}`, { cause }),
         );
       });
-      const address = socketPath === undefined ? { host: listenHost(hostname), port } : { path: socketPath };
       this.#server.listen({ ...address, backlog: listenBacklog }, () => {
         this.#server.on("error", (cause) => {
           this.#options.logger.log("error", "peer listener failed", { address: this.#url, error: cause.message });

@@ -104,6 +104,9 @@ export async function directName(address: string, settings: NameSettings): Promi
   return name;
 }
 
+/** Returns the names that this machine asks DNS for, in order, when it looks for `name`. */
+export const completeNames = (name: string): string[] => candidatesOf(name, readNameSettings());
+
 /** Returns the SRV records of a name, which may lack its search domain. */
 export function searchSrv(name: string): Promise<SrvRecord[]> {
   return search(name, readNameSettings(), resolveSrv);

@@ -1,5 +1,5 @@
 /** Forwards TCP connections to the members of a cluster. It does not read the bytes, so TLS works through it. */
-import { type Clock, errorText, listenHost, type Logger, type Random, TaskGroup, timerMsMax } from "@quorate/base";
+import { type Clock, errorText, type Logger, type Random, TaskGroup, timerMsMax } from "@quorate/base";
 import { Port } from "@quorate/platform";
 import type { Socket } from "node:net";
 import type { Address, GivenEndpoint } from "../addresses/address.ts";
@@ -38,7 +38,7 @@ export class TcpGateway {
 
   /** Starts to listen. Returns the port number. @throws the system's error if the address is not available. */
   async open(address: Address): Promise<number> {
-    const port = await this.#port.open({ host: listenHost(address.host), port: address.port });
+    const port = await this.#port.open({ host: address.host, port: address.port });
     this.#options.logger.log("info", "ready to proxy client requests", { endpoints: this.#addresses() });
     this.#tasks.repeat(Math.min(this.#options.retryDelayMs, timerMsMax), () => this.#retryInactive());
     return port;

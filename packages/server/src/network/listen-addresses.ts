@@ -1,22 +1,22 @@
 import { connect, createServer, type ListenOptions, type Server } from "node:net";
-import { listenHost } from "@quorate/base";
-import { NodeDisk } from "@quorate/platform";
+import { NodeDisk, toBindOptions } from "@quorate/platform";
 import type { MemberUrl, ServerConfig } from "@quorate/config";
 
 export const isLocalSocket = ({ scheme }: MemberUrl): boolean => scheme === "unix" || scheme === "unixs";
 
 export const isSecure = ({ scheme }: MemberUrl): boolean => scheme === "https" || scheme === "unixs";
 
-/** Converts a URL to the options of Node's `listen`. */
+/** Converts a URL to the address of a `Port`. */
 export const listenOptions = (url: MemberUrl): ListenOptions =>
-  isLocalSocket(url) ? { path: url.host } : { host: listenHost(url.host), port: url.port };
+  isLocalSocket(url) ? { path: url.host } : { host: url.host, port: url.port };
 
 /** Groups URLs that share an address, for example `http://` and `https://` URLs with the same port. */
 export function groupByAddress(urls: readonly MemberUrl[]): MemberUrl[][] {
   const groups = new Map<string, MemberUrl[]>();
   for (const url of urls) {
+    const host = url.host === "localhost" ? "127.0.0.1" : url.host;
     // Port 0 means any free port, so each such URL gets its own.
-    const address = isLocalSocket(url) ? url.host : url.port === 0 ? url.text : `${url.host}:${url.port}`;
+    const address = isLocalSocket(url) ? url.host : url.port === 0 ? url.text : `${host}:${url.port}`;
     groups.getOrInsert(address, []).push(url);
   }
   return [...groups.values()];
@@ -57,13 +57,16 @@ async function listen(flag: string, url: MemberUrl): Promise<Server> {
   return await new Promise<Server>((resolve, reject) => {
     // Other members may connect already. The probe can close only after it has closed their connections.
     const probe = createServer((socket) => socket.destroy());
-    probe.once("error", (error: NodeJS.ErrnoException) => {
+    const fail = (error: NodeJS.ErrnoException): void => {
       const host = url.host.includes(":") ? `[${url.host}]` : url.host;
       const address = isLocalSocket(url) ? `unix ${url.host}` : `tcp ${host}:${url.port}`;
       const why = error.code === "EADDRINUSE" ? "bind: address already in use" : error.message;
       reject(new Error(`${flag}: listen ${address}: ${why}`));
-    });
-    probe.listen({ ...listenOptions(url), exclusive: true }, () => resolve(probe));
+    };
+    probe.once("error", fail);
+    toBindOptions(listenOptions(url))
+      .then((options) => probe.listen({ ...options, exclusive: true }, () => resolve(probe)))
+      .catch(fail);
   });
 }
 
