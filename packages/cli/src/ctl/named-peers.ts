@@ -5,7 +5,7 @@ import { text as readText } from "node:stream/consumers";
 import type { SecureContext } from "node:tls";
 import { isLoopbackUrl } from "@quorate/base";
 import { hostLookups } from "@quorate/platform/names";
-import { isOnThisMachine, parseSeedPeers, resolveSeedPeers } from "@quorate/daemon/seed-peers";
+import { isOnThisMachine, parseSeedPeers, resolveSeedPeers, type SeedPeerAddress } from "@quorate/daemon/seed-peers";
 import type { PeerMemberList } from "./local-decision.ts";
 
 export interface NamedPeers {
@@ -14,21 +14,28 @@ export interface NamedPeers {
   ask(isEnough: (answers: readonly PeerMemberList[]) => boolean): Promise<PeerMemberList[]>;
 }
 
+/** Node's `URL` would refuse a name that ends in a number. */
+const addressOf = (url: string): SeedPeerAddress => parseSeedPeers(url, url.startsWith("https:"))[0] as SeedPeerAddress;
+
 async function membersAt(
   url: string,
   secureContext: SecureContext | undefined,
   signal: AbortSignal,
 ): Promise<PeerMemberList> {
-  const { get } = url.startsWith("https:") ? await import("node:https") : await import("node:http");
+  const { scheme, host, port } = addressOf(url);
+  const { get } = scheme === "https" ? await import("node:https") : await import("node:http");
   // Skip the check of the host name: members with the same cluster key trust each other at any address.
   const options = {
+    host,
+    port,
+    path: "/members",
     signal,
     agent: false,
     lookup: hostLookups.forSocket().lookup,
     ...(secureContext && { secureContext, checkServerIdentity: () => undefined }),
   };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get(`${url}/members`, options, resolve).on("error", reject);
+    get(options, resolve).on("error", reject);
   });
   const listed = JSON.parse(await readText(response)) as { peerURLs?: string[]; clientURLs?: string[] }[];
   return {
@@ -47,10 +54,10 @@ async function peerContextOf(file: string): Promise<SecureContext> {
 /** Tells whether the certificate at a URL lacks the address at which it answers, so that only its name can be called. */
 async function needsName(url: string, timeoutMs: number): Promise<boolean> {
   const { connect, checkServerIdentity } = await import("node:tls");
-  const { hostname: host, port } = new URL(url);
+  const { host, port } = addressOf(url);
   const { lookup } = hostLookups.forSocket();
   // Nothing is sent, and the client checks the certificate when it connects.
-  const socket = connect({ host, servername: host, port: Number(port || 443), lookup, rejectUnauthorized: false });
+  const socket = connect({ host, servername: host, port, lookup, rejectUnauthorized: false });
   try {
     await once(socket, "secureConnect", { signal: AbortSignal.timeout(timeoutMs) });
     return checkServerIdentity(socket.remoteAddress ?? "", socket.getPeerCertificate()) !== undefined;

@@ -3,8 +3,14 @@ import { expect, test } from "vitest";
 import { sameUrls } from "./url-equality.ts";
 import { parseTarget } from "./urls.ts";
 
-const addresses: Record<string, string> = { a: "10.0.0.1", "a.example": "10.0.0.1", six: "fd00::1" };
-const resolve = (host: string): Promise<string> =>
+const addresses = {
+  a: ["10.0.0.1"],
+  "a.example": ["10.0.0.1"],
+  six: ["fd00::1"],
+  both: ["10.0.0.2", "fd00:0::2"],
+  "etcd.1": ["10.0.0.3"],
+};
+const resolve = (host) =>
   addresses[host] === undefined ? Promise.reject(new Error("no such host")) : Promise.resolve(addresses[host]);
 
 test.each([
@@ -20,6 +26,14 @@ test.each([
   [["http://localhost:1"], ["http://localhost:1"]],
   [["unix://some.sock"], ["unix://some.sock"]],
   [[], []],
+  [["http://both:1"], ["http://10.0.0.2:1"]],
+  [["http://both:1"], ["http://[fd00::2]:1"]],
+  [["http://[fd00::2]:1"], ["http://both:1"]],
+  [
+    ["http://both:1", "http://10.0.0.2:1"],
+    ["http://10.0.0.2:1", "http://[fd00::2]:1"],
+  ],
+  [["http://etcd.1:1"], ["http://10.0.0.3:1"]],
   [
     ["http://nowhere:1", "http://a:1"],
     ["http://10.0.0.1:1", "http://nowhere:1"],
@@ -46,6 +60,11 @@ test.each([
     ["http://a:1", "http://a:2"],
     'resolved urls: "http://10.0.0.1:1" != "http://10.0.0.1:2"',
   ],
+  [
+    ["http://both:1"],
+    ["http://[fd00::1]:1"],
+    'resolved urls: "http://10.0.0.2:1" "http://[fd00::2]:1" != "http://[fd00::1]:1"',
+  ],
   [["unix://one"], ["unix://two"], 'resolved urls: "unix://one" != "unix://two"'],
 ])("the URLs %s do not have the same addresses as %s", async (a, b, reason) => {
   expect(await sameUrls(a, b, { clock: new VirtualClock(), resolve })).toEqual({ same: false, reason });
@@ -54,7 +73,7 @@ test.each([
 test("a host name that cannot be resolved is tried again each second until the deadline", async () => {
   const clock = new VirtualClock();
   let asked = 0;
-  const failing = (host: string): Promise<string> => {
+  const failing = (host) => {
     asked++;
     return resolve(host);
   };
@@ -79,6 +98,10 @@ test("URLs are parsed with default ports, IPv6 addresses and unix sockets", () =
   });
   expect(parseTarget("https://h")).toMatchObject({ secure: true, hostname: "h", port: 443 });
   expect(parseTarget("unixs://localhost:7")).toMatchObject({ secure: true, socketPath: "localhost:7" });
+  expect(parseTarget("https://Etcd.1:7")).toMatchObject({ authority: "etcd.1:7", hostname: "etcd.1", port: 7 });
+  expect(parseTarget("http://etcd.1:70000")).toBeUndefined();
+  expect(parseTarget("http://a b:1")).toBeUndefined();
+  expect(parseTarget("http:")).toBeUndefined();
   expect(parseTarget("ftp://h")).toBeUndefined();
   expect(parseTarget("nothing")).toBeUndefined();
 });

@@ -10,34 +10,36 @@ export interface UrlsEqualOptions {
   readonly clock: Clock;
   /** Host names that cannot be resolved are tried again until this time has passed. */
   readonly timeoutMs?: number;
-  /** Returns the first address of a host name. By default, uses the resolver of the system. */
-  readonly resolve?: (host: string) => Promise<string>;
+  /** Returns the addresses of a host name. By default, uses the resolver of the system. */
+  readonly resolve?: (host: string) => Promise<readonly string[]>;
 }
 
 const retryMs = 1_000;
 const defaultTimeoutMs = 30_000;
 
-/** The host names that have been resolved so far, each with its address as a URL spells it. */
-type KnownHosts = Map<string, string>;
+/** The host names that have been resolved so far, each with its addresses. */
+type KnownHosts = Map<string, readonly string[]>;
 
 /**
  * Tells whether each URL of one list has its own partner in the other: a URL with the same scheme, address and port.
+ * A name is the partner of each of its addresses.
  *
  * DNS is asked only about URLs that lack a partner, so the name of a dead machine in both lists delays nothing.
  */
 export async function sameUrls(
   a: readonly string[],
   b: readonly string[],
-  { clock, timeoutMs = defaultTimeoutMs, resolve = firstAddress }: UrlsEqualOptions,
+  { clock, timeoutMs = defaultTimeoutMs, resolve = allAddresses }: UrlsEqualOptions,
 ): Promise<UrlsEqual> {
   const known: KnownHosts = new Map();
   const lastTryMs = clock.nowMs() + timeoutMs - retryMs;
   for (;;) {
-    const [onlyA, onlyB] = [unpaired(a, b, known), unpaired(b, a, known)];
+    const [onlyA, onlyB] = unpaired(a, b, known);
     if (onlyA.length !== onlyB.length) return { same: false, reason: `len([${quoted(a)}]) != len([${quoted(b)}])` };
     if (onlyA.length === 0) return { same: true };
     const names = new Set([...onlyA, ...onlyB].flatMap(nameIn).filter((name) => !known.has(name)));
-    if (names.size === 0) return { same: false, reason: `resolved urls: ${quoted(onlyA)} != ${quoted(onlyB)}` };
+    const resolved = (urls: readonly string[]): string => quoted(urls.flatMap((url) => destinationsOf(url, known)));
+    if (names.size === 0) return { same: false, reason: `resolved urls: ${resolved(onlyA)} != ${resolved(onlyB)}` };
     const [failure] = await learn(names, known, resolve);
     if (failure === undefined) continue;
     if (clock.nowMs() > lastTryMs) return { same: false, reason: failure };
@@ -47,23 +49,28 @@ export async function sameUrls(
 
 const quoted = (urls: readonly string[]): string => urls.map((url) => JSON.stringify(url)).join(" ");
 
-/** Returns the destinations of the URLs that have no partner among `others`. */
-function unpaired(urls: readonly string[], others: readonly string[], known: KnownHosts): string[] {
-  const left = urls.map((url) => destinationOf(url, known));
-  for (const other of others) {
-    const at = left.indexOf(destinationOf(other, known));
-    if (at >= 0) left.splice(at, 1);
-  }
-  return left;
+/** Returns the URLs of each list that have no partner in the other one. */
+function unpaired(a: readonly string[], b: readonly string[], known: KnownHosts): [string[], string[]] {
+  const onlyB = [...b];
+  const takesPartner = (url: string, fits: (one: string[], other: string[]) => boolean): boolean => {
+    const at = onlyB.findIndex((other) => fits(destinationsOf(url, known), destinationsOf(other, known)));
+    return at >= 0 && onlyB.splice(at, 1).length > 0;
+  };
+  // A name must not take the address that another URL spells out, so the exact partners come first.
+  const onlyA = a
+    .filter((url) => !takesPartner(url, (one, other) => one.join() === other.join()))
+    .filter((url) => !takesPartner(url, (one, other) => one.includes(other[0] ?? "") || other.includes(one[0] ?? "")));
+  return [onlyA, onlyB];
 }
 
-/** Returns one spelling for all URLs that are known to lead to the same listener. */
-function destinationOf(url: string, known: KnownHosts): string {
+/** Returns the URL with each known address of its host, in one spelling. */
+function destinationsOf(url: string, known: KnownHosts): string[] {
   const target = parseTarget(url);
-  if (target === undefined || target.socketPath !== undefined) return url;
-  const parts = new URL(url);
-  parts.hostname = known.get(target.hostname) ?? parts.hostname;
-  return `${parts.protocol}//${parts.hostname}:${target.port}`;
+  if (target === undefined || target.socketPath !== undefined) return [url];
+  return (known.get(target.hostname) ?? [target.hostname]).map((host) => {
+    const spelled = isIP(host) === 6 ? (URL.parse(`http://[${host}]`)?.hostname ?? `[${host}]`) : host;
+    return `${target.secure ? "https" : "http"}://${spelled}:${target.port}`;
+  });
 }
 
 /** Returns the name that DNS can explain, if the URL has one. `localhost` means another machine to each member. */
@@ -73,11 +80,10 @@ function nameIn(url: string): string[] {
 }
 
 /** Adds the addresses of these names to `known`, and returns the failures. */
-async function learn(names: ReadonlySet<string>, known: KnownHosts, resolve: typeof firstAddress): Promise<string[]> {
+async function learn(names: ReadonlySet<string>, known: KnownHosts, resolve: typeof allAddresses): Promise<string[]> {
   const lookups = [...names].map(async (name) => {
     try {
-      const address = await resolve(name);
-      known.set(name, isIP(address) === 6 ? `[${address}]` : address);
+      known.set(name, await resolve(name));
       return [];
     } catch (cause) {
       return [`failed to resolve ${name}: ${errorText(cause)}`];
@@ -86,6 +92,6 @@ async function learn(names: ReadonlySet<string>, known: KnownHosts, resolve: typ
   return (await Promise.all(lookups)).flat();
 }
 
-async function firstAddress(host: string): Promise<string> {
-  return (await hostLookups.addressesOf(host))[0]?.address ?? host;
+async function allAddresses(host: string): Promise<readonly string[]> {
+  return (await hostLookups.addressesOf(host)).map(({ address }) => address);
 }

@@ -22,10 +22,11 @@ export function parseTarget(url: string): UrlTarget | undefined {
     const socketPath = unix[2] as string;
     return { secure: unix[1] === "unixs", authority: "localhost", hostname: "", port: 0, socketPath };
   }
-  if (!URL.canParse(url)) return undefined;
-  const parsed = new URL(url);
-  if (parsed.protocol !== "http:" && parsed.protocol !== "https:") return undefined;
-  const secure = parsed.protocol === "https:";
+  const [, scheme, rest = ""] = /^\s*(https?):(.*)$/is.exec(url) ?? [];
+  // With these two schemes, `URL` takes a name that ends in a number, such as `etcd.1`, for an invalid IPv4 address.
+  const parsed = scheme === undefined ? null : (URL.parse(url) ?? URL.parse(`other:${rest.toLowerCase()}`));
+  if (parsed === null || parsed.hostname === "") return undefined;
+  const secure = scheme?.toLowerCase() === "https";
   const hostname = parsed.hostname.replace(/^\[(.*)\]$/, "$1");
   const port = parsed.port === "" ? (secure ? 443 : 80) : Number(parsed.port);
   return { secure, authority: parsed.host, hostname, port, socketPath: undefined };

@@ -34,3 +34,14 @@ test.each([
 ])("a connection from %s fits a certificate whose name resolves to %s: %s", (source, address, expected) => {
   expect(isSourceFor(source, address)).toBe(expected);
 });
+
+test.each([
+  ["etcd.1", true],
+  ["Etcd.1.", true],
+  ["etcd.2", false],
+  ["127.1", false],
+])("a client accepts a certificate for etcd.1 and 127.1 at the host %s: %s", (host, isAccepted) => {
+  expect(checkServerName(host, { subject: {}, subjectaltname: "DNS:etcd.1, DNS:127.1" }) === undefined).toBe(
+    isAccepted,
+  );
+});

@@ -58,10 +58,15 @@ function hasWildcardFor({ dnsNames }: AlternativeNames, host: string): boolean {
   return domain !== undefined && isIP(name) === 0 && dnsNames.includes(`*${domain}`);
 }
 
-/** The option `checkServerIdentity` for tools and clients. It accepts what Node accepts, and Go's wildcards too. */
+/** The option `checkServerIdentity` for tools and clients. It accepts what Node or Go accepts. */
 export function checkServerName(host: string, certificate: Partial<PeerCertificate>): Error | undefined {
   const names = alternativeNames({ subjectAltName: certificate.subjectaltname });
-  return hasWildcardFor(names, host) ? undefined : checkServerIdentity(host, certificate as PeerCertificate);
+  const name = host.toLowerCase().replace(/\.$/, "");
+  // Node matches no name that ends in a number, such as `etcd.1`. No spelling of an IP address begins with a letter.
+  const isListed = /^[a-z][\w.-]*$/.test(name) && names.dnsNames.includes(name);
+  return isListed || hasWildcardFor(names, host)
+    ? undefined
+    : checkServerIdentity(host, certificate as PeerCertificate);
 }
 
 /** Tells whether a certificate is valid for a host name or an IP address. As in Go, its common name does not count. */
