@@ -28,7 +28,7 @@ function dataOf({ address, ipv6, pointer, services = [] }: DnsRecords, type: num
 
 export class DnsServer {
   /** Other names do not exist. */
-  readonly names: Map<string, DnsRecords | "dropped"> = new Map();
+  readonly names: Map<string, DnsRecords | "dropped" | "refused"> = new Map();
   /** The names whose IPv4 address was asked for. */
   readonly asked: string[] = [];
   readonly #socket: Socket = createSocket("udp4", (query, { address, port }) => {
@@ -57,6 +57,8 @@ export class DnsServer {
     const type = query.readUInt16BE(at + 1);
     if (type === types.a) this.asked.push(name);
     const records = this.names.get(name);
+    if (records === "refused")
+      return Buffer.concat([words(query.readUInt16BE(0), 0x8185, 1, 0, 0, 0), query.subarray(12, at + 5)]);
     if (records === "dropped" || (type === types.aaaa && records?.ipv6 === "dropped")) return undefined;
     const all = dataOf(records ?? {}, type);
     const header = words(query.readUInt16BE(0), records === undefined ? 0x8583 : 0x8580, 1, all.length, 0, 0);

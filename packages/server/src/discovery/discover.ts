@@ -1,11 +1,12 @@
 /** Completes the flags of a new member that uses discovery. Loaded only then. */
+import { resolveSrv } from "node:dns/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvError } from "@quorate/api";
 import { errorText, hexId, type Logger } from "@quorate/base";
 import { Client, CompactedError, isTemporary, type TlsOptions, type User } from "@quorate/client";
 import { BootError, newCluster } from "@quorate/datadir";
 import type { PeerRpcPort } from "@quorate/member";
-import { pemText, readBytes, readSystemCas, searchSrv } from "@quorate/platform";
+import { completeNames, pemText, readBytes, readSystemCas } from "@quorate/platform";
 import type { DiscoveryConfig, ServerConfig } from "@quorate/config";
 import { clusterFromRegistry } from "./registry.ts";
 import { clusterFromSrv } from "./srv.ts";
@@ -85,7 +86,7 @@ export async function discover(config: ServerConfig, peerRpc: PeerRpcPort, logge
     const isSame = async (a: string, b: string): Promise<boolean> => (await peerRpc.sameUrls([a], [b])).same;
     const initialCluster = await clusterFromSrv(
       { domain: discovery.srv, serviceName: discovery.srvName, name, peerUrls },
-      { resolveSrv: searchSrv, isSame },
+      { completeNames, resolveSrv, isSame },
     );
     if (initialCluster.includes("https://") && peerTls.trustedCaFile === "" && !peerTls.autoTls) {
       throw new BootError(

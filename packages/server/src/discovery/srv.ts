@@ -12,6 +12,8 @@ export interface SrvSearch {
 }
 
 export interface SrvTools {
+  /** Returns the names that DNS is asked for, in order: the name itself, and the name in each search domain. */
+  completeNames(name: string): readonly string[];
   resolveSrv(name: string): Promise<readonly SrvRecord[]>;
   /** Tells whether two URLs have the same scheme, address and port. */
   isSame(a: string, b: string): Promise<boolean>;
@@ -29,18 +31,32 @@ async function urlsOf(scheme: string, service: string, tools: SrvTools): Promise
   }
 }
 
+const secureOf = (plain: string): string => plain.replace("_etcd-server", "$&-ssl");
+
+/**
+ * Returns the URLs of both schemes, from the first search domain in which DNS answers for both and has a record. A
+ * failure in another domain does not matter then.
+ */
+async function searchUrls(suffix: string, tools: SrvTools): Promise<string[]> {
+  const plain = `_etcd-server${suffix}`;
+  const failures: unknown[] = [];
+  for (const name of tools.completeNames(plain)) {
+    const lists = await Promise.all([urlsOf("https", secureOf(name), tools), urlsOf("http", name, tools)]).catch(
+      (error: unknown) => void failures.push(error),
+    );
+    const urls = new Set(lists?.flat());
+    if (urls.size > 0) return [...urls].sort();
+  }
+  if (failures.length > 0) throw failures[0];
+  throw new BootError(`DNS has no SRV records ${secureOf(plain)} or ${plain} (--discovery-srv)`);
+}
+
 /** Returns the text for `--initial-cluster`. The other members have numbers as names, until they tell their own. */
 export async function clusterFromSrv(
   { domain, serviceName, name, peerUrls }: SrvSearch,
   tools: SrvTools,
 ): Promise<string> {
-  const suffix = `${serviceName === "" ? "" : `-${serviceName}`}._tcp.${domain}`;
-  const secure = `_etcd-server-ssl${suffix}`;
-  const plain = `_etcd-server${suffix}`;
-  const urls = [
-    ...new Set((await Promise.all([urlsOf("https", secure, tools), urlsOf("http", plain, tools)])).flat()),
-  ].sort();
-  if (urls.length === 0) throw new BootError(`DNS has no SRV records ${secure} or ${plain} (--discovery-srv)`);
+  const urls = await searchUrls(`${serviceName === "" ? "" : `-${serviceName}`}._tcp.${domain}`, tools);
   let own = urls.filter((url) => peerUrls.includes(url));
   if (own.length < peerUrls.length) {
     const matches = await Promise.all(
