@@ -1,9 +1,10 @@
 /** Chooses the directory of `quorate start`, and gives the `HostWatcher` the facts about this machine. */
 import { isIP } from "node:net";
 import { resolve } from "node:path";
+import { errorText } from "@quorate/base";
 import { hasMemberFiles, type HostProbe, HostWatcher } from "@quorate/machine";
 import { hostName, localNetworks, NodeClock, NodeDisk, PinnedDisk } from "@quorate/platform";
-import type { ServerCommand, ServerConfig } from "@quorate/config";
+import type { CompleteFlags, ServerCommand, ServerConfig } from "@quorate/config";
 import { tcpUrlsOf, unknownHost } from "@quorate/server";
 import type { ReadCommand } from "../launcher.ts";
 import { enterWorkingDirectory } from "../volumes.ts";
@@ -48,6 +49,16 @@ function probeOf(commandLine: CommandLine, dataDir: string, disk: PinnedDisk, di
   };
 }
 
+/** Without its addresses, a machine can neither choose its own nor notice that it has moved. */
+function hiddenAddresses(): ReturnType<CompleteFlags> {
+  try {
+    localNetworks();
+    return undefined;
+  } catch (error) {
+    return { flag: "--peers", message: errorText(error) };
+  }
+}
+
 /** Examines the machine, and reads the flags with the result. `settings` is undefined unless the command is `serve`. */
 export async function chooseSettings(
   read: ReadCommand,
@@ -57,7 +68,7 @@ export async function chooseSettings(
   const draft = read((flags) => {
     const isNameDefault = !flags.isGiven("name") || flags.name === "";
     defaults = { isNameDefault, isDirectoryDefault: flags.dataDir === "" };
-    return completeStartFlags(flags, { host: unknownHost, port: 2380 });
+    return hiddenAddresses() ?? completeStartFlags(flags, { host: unknownHost, port: 2380 });
   });
   if (draft.kind !== "serve") return { command: draft };
   const commandLine = { ...typedIn(draft.config), ...defaults };

@@ -46,7 +46,12 @@ export class ListenAddress implements Address {
     if (port !== this.port) return false;
     if (this.#ips.includes(ip)) return true;
     const isOnAll = this.#ips.some((own) => wildcards.includes(own));
-    return isOnAll && this.#tools.localAddresses().includes(ip);
+    try {
+      return isOnAll && this.#tools.localAddresses().includes(ip);
+    } catch {
+      // A sandbox hides the addresses of this machine, and etcd's proxies start there too.
+      return ip.startsWith("127.") || ip === "::1";
+    }
   }
 
   /** Tells whether connections to `address` would reach the gateway itself. */
