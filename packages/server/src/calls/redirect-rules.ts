@@ -34,6 +34,19 @@ export const followsRedirects = (call: Call): boolean => isEtcdGoClient(call) &&
 export const isMovableStream = (call: Call): boolean =>
   call.path === LeaseMethods.leaseKeepAlive && isEtcdGoClient(call);
 
+/** Go's client logs in, without a deadline, before it opens a watch or a keep-alive stream. */
+const isStreamLogin = ({ path, deadlineMs = Number.POSITIVE_INFINITY }: Call): boolean =>
+  path === AuthMethods.authenticate && deadlineMs === Number.POSITIVE_INFINITY;
+
+/**
+ * Tells whether a call is redirected on a new connection too. A proxy such as nginx opens one for each call, and a client
+ * whose login times out gives up its moved watch.
+ *
+ * The client 3.4 logs in over a connection to one member, so it would repeat a redirected login there.
+ */
+export const isRedirectedAtOnce = (call: Call): boolean =>
+  isStreamLogin(call) && call.metadata.get("client-api-version") !== "3.4";
+
 export interface OutageTimes {
   readonly nowMs: number;
   /** When the member last had a leader. */
@@ -46,13 +59,13 @@ export interface OutageTimes {
  * its deadline if no member can serve. The upper limit is for clients that do have another member. It grows with the
  * outage up to the request timeout, which is what an attempt takes with etcd.
  */
-export function holdMs({ path, deadlineMs = Number.POSITIVE_INFINITY }: Call, outage: OutageTimes): number {
+export function holdMs(call: Call, outage: OutageTimes): number {
+  const { path, deadlineMs = Number.POSITIVE_INFINITY } = call;
   const { nowMs, ledMs, requestTimeoutMs } = outage;
   // The attempts of a keep-alive stream have no limit.
   const shareMs = path === LeaseMethods.leaseKeepAlive ? 0 : (deadlineMs - nowMs) / 25;
-  // Go's client logs in, without a deadline, before it opens a keep-alive stream. Its renewals wait for that login.
-  const delaysRenewals = path === AuthMethods.authenticate && deadlineMs === Number.POSITIVE_INFINITY;
-  const limitMs = delaysRenewals ? (nowMs - ledMs) / 16 : Math.max(1000, (nowMs - ledMs) / 4);
+  // The renewals of leases wait for such a login.
+  const limitMs = isStreamLogin(call) ? (nowMs - ledMs) / 16 : Math.max(1000, (nowMs - ledMs) / 4);
   return Math.max(100, Math.min(shareMs, limitMs, requestTimeoutMs));
 }
 

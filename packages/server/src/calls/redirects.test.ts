@@ -5,7 +5,7 @@ import { Metadata } from "@quorate/grpc";
 import { MemoryCluster } from "@quorate/member/testing";
 import { expect, test } from "vitest";
 import { ServedMember } from "../testing/served-member.ts";
-import { followsRedirects, holdMs, isEstablished, needsQuorum } from "./redirect-rules.ts";
+import { followsRedirects, holdMs, isEstablished, isRedirectedAtOnce, needsQuorum } from "./redirect-rules.ts";
 
 const { AuthMethods, ClusterMethods, KVMethods, LeaseMethods, LockMethods, MaintenanceMethods, WatchMethods } = api;
 const redirect = "there is no connection available";
@@ -194,6 +194,24 @@ test.each([
     expect(calls[2].answer.message).toBe(error);
   },
 );
+
+test("on a new connection, an isolated member redirects a login without a deadline, unless it is of the client 3.4", async () => {
+  const { cluster, begin, cut } = await atFollower();
+  await cut();
+  const login = [AuthMethods.authenticate, api.encodeAuthenticateRequest({})];
+  const old = { ...go, "client-api-version": "3.4" };
+  const nowMs = cluster.clock.nowMs();
+  const calls = [begin(login, go, nowMs), begin(login, old, nowMs), begin(put, go, nowMs)];
+  await cluster.clock.advance(2000);
+  expect(calls.map(({ answer }) => answer?.message)).toEqual([redirect, undefined, undefined]);
+});
+
+test.each([
+  [undefined, true],
+  [5000, false],
+])("a login with the deadline %s is redirected on a new connection: %s", (deadlineMs, expected) => {
+  expect(isRedirectedAtOnce({ path: AuthMethods.authenticate, deadlineMs, metadata: metadataOf(go) })).toBe(expected);
+});
 
 test("an isolated member keeps its watches for a while and accepts new ones, unless they require a leader", async () => {
   const { cluster, served, cut } = await atFollower();

@@ -8,6 +8,7 @@ import {
   holdMs,
   isEstablished,
   isMovableStream,
+  isRedirectedAtOnce,
   needsQuorum,
   type OutageTimes,
   RedirectError,
@@ -40,6 +41,7 @@ export class Redirects {
   /** Returns the error that redirects a call, or undefined if it stays here. Nothing of the call may have been proposed. */
   errorFor(call: Call): RedirectError | undefined {
     if (this.#member.isolation.state === "connected") return undefined;
+    if (followsRedirects(call) && isRedirectedAtOnce(call)) return this.#error;
     return followsRedirects(call) || this.#isReturningStream(call) ? this.#errorIfEstablished(call) : undefined;
   }
 
