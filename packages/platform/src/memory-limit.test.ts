@@ -47,10 +47,22 @@ test.each([
 test("the log asks for a restart once for each new limit of the cgroup", () => {
   vi.useFakeTimers();
   onTestFinished(() => vi.useRealTimers());
-  const limits = [512, 512, 1024, 1024, Number.POSITIVE_INFINITY, 1024, 512, 256];
+  const limits = [512, 512, 1024, 1024, Number.POSITIVE_INFINITY, 1024, 512, 256].map((size) => size * mib);
   const lines = [];
   const logger = { log: (_level, message, fields) => lines.push([message, fields["cgroup-limit-bytes"]]) };
   warnOfResizes(logger, 512, () => ({ lowestBytes: limits.shift() }));
   vi.advanceTimersByTime(70_000);
-  expect(lines).toEqual([1024, 256].map((bytes) => [expect.stringContaining("a restart is needed"), bytes]));
+  expect(lines).toEqual([1024, 256].map((bytes) => [expect.stringContaining("a restart is needed"), bytes * mib]));
+});
+
+test.each([
+  [128 * mib, [expect.stringContaining("below the minimum of 192 MiB")]],
+  [192 * mib, []],
+  [Number.POSITIVE_INFINITY, []],
+])("a start in a cgroup with %d bytes says whether that is below the minimum", (lowestBytes, expected) => {
+  vi.useFakeTimers();
+  onTestFinished(() => vi.useRealTimers());
+  const lines = [];
+  warnOfResizes({ log: (_level, message) => lines.push(message) }, 192 * mib, () => ({ lowestBytes }));
+  expect(lines).toEqual(expected);
 });

@@ -16,12 +16,23 @@ export function defaultMemoryBytes(
   return Math.max(memoryBytesMin, Math.min(lowestBytes, bytes));
 }
 
+/** Logs a warning if the limit of a container, a cgroup or a unit is below the least memory for which a process sizes itself. */
+export function warnOfLowMemory(logger: Logger, limitBytes: number): void {
+  if (limitBytes >= memoryBytesMin) return;
+  const message = `the memory limit is below the minimum of ${memoryBytesMin / 2 ** 20} MiB, so the kernel may stall or kill this process`;
+  logger.log("warn", message, {
+    advice: "raise the limit of the container, or MemoryMax= and MemoryHigh= of the unit",
+    "cgroup-limit-bytes": limitBytes,
+  });
+}
+
 /**
- * Logs each change of the cgroup's limit until the process exits, as after a resize of a pod in place. A process sizes
- * its caches and queues only at its start.
+ * Logs if the cgroup's limit is too low, and then each change of it until the process exits, as after a resize of a pod
+ * in place. A process sizes its caches and queues only at its start.
  */
 export function warnOfResizes(logger: Logger, usedBytes: number, read: () => CgroupLimits = cgroupLimits): void {
   const atStart = read().lowestBytes;
+  warnOfLowMemory(logger, atStart);
   let last = atStart;
   setInterval(() => {
     const { lowestBytes } = read();
