@@ -9,6 +9,7 @@ import type { MemberRecord } from "@quorate/state";
 import { BootError, ownMachine, type Storage } from "@quorate/datadir";
 import type { MemberOptions, MemberPorts } from "@quorate/member";
 import { startPortsOf } from "./start-ports.ts";
+import { checkNameIsFree } from "./taken-name.ts";
 
 /** The deadline for an address that accepts no connection has reached its maximum after this number of rounds. */
 const roundsMax = 3;
@@ -106,12 +107,19 @@ async function refuseIfRunning(
   await Promise.all(((await told) ?? []).filter((url) => !recorded.includes(url)).map(checkAt));
 }
 
-/** @throws BootError if this member runs elsewhere, or has done so at an earlier start of this directory. */
+/**
+ * @throws BootError if this member takes the name of another one, runs elsewhere, or has done so at an earlier start of
+ * this directory.
+ */
 export async function checkNoDuplicateMember(
   options: MemberOptions,
   ports: MemberPorts,
   storage: Storage,
 ): Promise<void> {
+  const { members } = storage.logged;
+  const own = members.find(({ id }) => id === storage.memberId);
+  const otherNames = members.flatMap((one) => (one === own ? [] : one.name));
+  checkNameIsFree(options.name, own?.name ?? "", otherNames);
   await refuseIfRunning(options, ports, storage);
   const { refusedFor } = storage.identity.record;
   if (refusedFor === undefined) return;

@@ -14,4 +14,5 @@ export { nameAsker } from "./shared-names.ts";
 export { openMember } from "./start-opening.ts";
 export type { StartCause } from "./start-ports.ts";
 export { supervise } from "./supervisor.ts";
+export { checkNameIsFree } from "./taken-name.ts";
 export { LifecycleError, type ToolPorts } from "./command-context.ts";

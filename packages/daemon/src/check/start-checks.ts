@@ -11,7 +11,14 @@ import {
   storedMember,
   toBootError,
 } from "@quorate/datadir";
-import { checkAttributes, checkDescription, hasMemberFiles, lockedOutText, probeCluster } from "@quorate/machine";
+import {
+  checkAttributes,
+  checkDescription,
+  checkNameIsFree,
+  hasMemberFiles,
+  lockedOutText,
+  probeCluster,
+} from "@quorate/machine";
 import type { MemberOptions, StartMode } from "@quorate/member";
 import { checkWritable, logDescriptorOf, NodeClock, NodeDisk } from "@quorate/platform";
 import { isSameFolder, otherProcesses, ownerOf, tcpListeners } from "@quorate/platform/other-processes";
@@ -110,6 +117,7 @@ async function checkData({ config, authVariable, service }: CheckedStart, logger
   if (id === undefined || stored === undefined) return [];
   const hasOthers = config.peers !== "" || options.initialCluster.size !== 1 || stored.otherUrls.length > 0;
   checkOwner(options, { ...stored, id }, hasOthers);
+  if (!config.forceNewCluster) checkNameIsFree(config.name, stored.name, stored.otherNames);
   return stored.otherUrls;
 }
 

@@ -43,7 +43,7 @@ test.each([
   const { cluster, disk } = await stopped(overrides);
   await damage(disk);
   const stored = await cluster.settle(storedMember({ dataDir: "/data" }, { disk, clock: cluster.clock }));
-  expect(stored).toEqual({ name: "m1", peerUrls: ["http://m1:2380"], otherUrls: [] });
+  expect(stored).toEqual({ name: "m1", peerUrls: ["http://m1:2380"], otherUrls: [], otherNames: [] });
 });
 
 test.each([

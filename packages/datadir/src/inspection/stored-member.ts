@@ -19,6 +19,7 @@ export interface StoredMember {
   readonly peerUrls: readonly string[];
   /** The peer URLs of the other members. */
   readonly otherUrls: readonly string[];
+  readonly otherNames: readonly string[];
 }
 
 /** The start that follows reports the damage. */
@@ -52,8 +53,9 @@ async function membersIn(
 
 function among(members: readonly MemberRecord[] | undefined, id: MemberId | undefined): StoredMember | undefined {
   const own = members?.find((member) => member.id === id);
-  const otherUrls = members?.flatMap((member) => (member === own ? [] : member.peerUrls)) ?? [];
-  return own && { name: own.name, peerUrls: own.peerUrls, otherUrls };
+  const others = members?.filter((member) => member !== own) ?? [];
+  const [otherUrls, otherNames] = [others.flatMap(({ peerUrls }) => peerUrls), others.map(({ name }) => name)];
+  return own && { name: own.name, peerUrls: own.peerUrls, otherUrls, otherNames };
 }
 
 /** Returns the ID at the head of the log, if that can be read. */
@@ -80,7 +82,7 @@ export async function storedMember(
   if (applied?.name) return applied;
   // The lists of a removed member no longer have it.
   const ended = await unlessDamaged(() => readRemovalMarker(disk, directories.dataDir));
-  if (ended?.own !== undefined) return { ...ended.own, otherUrls: ended.seedPeers };
+  if (ended?.own !== undefined) return { ...ended.own, otherUrls: ended.seedPeers, otherNames: [] };
   const inspection = await unlessDamaged(() => inspectDirectory(directories.dataDir, walDir, ports));
   const id = logged ?? (inspection && memberIdOfDirectory(inspection));
   const replayed = among(inspection?.members, id);
