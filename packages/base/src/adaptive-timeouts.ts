@@ -8,9 +8,10 @@ import type { Clock } from "./ports.ts";
 
 /**
  * A sign that the TLS settings of two machines differ. `distrust`: one side has refused the certificate of the other.
- * `no-tls`: the port does not use TLS. `reset`: the port has closed a connection without TLS, which has other causes too.
+ * `no-tls`: the port does not use TLS. `reset`: the port has closed a connection without TLS. `hang-up`: it has closed a
+ * new connection after the handshake, without a response. The last two have other causes too.
  */
-export type TlsFault = "distrust" | "no-tls" | "reset";
+export type TlsFault = "distrust" | "no-tls" | "reset" | "hang-up";
 
 /** The machine has not answered. This is no evidence for anything. */
 export interface NoResponse {

@@ -1,5 +1,7 @@
+import { deadlinesFor, noResponse } from "@quorate/base";
+import { VirtualClock } from "@quorate/base/testing";
 import { expect, test } from "vitest";
-import { judgeProbe } from "./cluster-probe.ts";
+import { judgeProbe, probeCluster } from "./cluster-probe.ts";
 
 const urlOf = (n) => `https://m${n}:2380`;
 const listed = (voters, learners = []) =>
@@ -52,4 +54,18 @@ test.each([
   ],
 ])("a start next to %s", (_, target, reports, expected) => {
   expect(judgeProbe(target, reports).kind).toBe(expected);
+});
+
+test.each([
+  ["each connection", Number.POSITIVE_INFINITY, "locked-out"],
+  ["one connection, and then their ports", 1, "no-quorum"],
+])("a start next to members that close, after the TLS handshake, %s", async (_, hangUps, expected) => {
+  const clock = new VirtualClock();
+  const calls = new Map();
+  const identity = async ([url]) => {
+    calls.set(url, (calls.get(url) ?? 0) + 1);
+    return calls.get(url) > hangUps ? { kind: "closed" } : { ...noResponse("hang up", true), tlsFault: "hang-up" };
+  };
+  const finding = await clock.finish(probeCluster({ clock, peerRpc: { identity } }, deadlinesFor({}), withData));
+  expect(finding.kind).toBe(expected);
 });

@@ -83,11 +83,23 @@ export function judgeProbe(target: ProbeTarget, all: readonly ReportFromUrl[]): 
   return refusals.length > accepting.length ? { kind: "locked-out", refusals } : { kind: "no-quorum" };
 }
 
-/** A port with TLS resets a plain call, but so does a proxy without its backend. Only the first has a certificate. */
-async function withProvenReset(rpc: PeerRpcClient, one: ReportFromUrl): Promise<ReportFromUrl> {
-  if (one.kind !== "silent" || one.tlsFault !== "reset") return one;
+const hangUpText =
+  "it closes each connection after the TLS handshake, as a member does if the peer certificate of this machine " +
+  "lacks the address from which it connects, or is revoked";
+
+/** Asks once more after a closed connection, which may have another cause than the TLS settings. */
+async function withProvenFault(rpc: PeerRpcClient, one: ReportFromUrl): Promise<ReportFromUrl> {
+  if (one.kind !== "silent") return one;
+  if (one.tlsFault === "hang-up") {
+    // A member that shuts down closes a connection too, but accepts no second one.
+    const again = await fetchReport(rpc, one.url, { confirm: true });
+    const isRefusal = again.kind === "silent" && again.tlsFault === "hang-up";
+    return isRefusal ? { ...again, why: hangUpText, tlsFault: "distrust" } : again;
+  }
+  if (one.tlsFault !== "reset") return one;
+  // A port with TLS resets a plain call, but so does a proxy without its backend. Only the first has a certificate.
   const secure = await fetchReport(rpc, one.url.replace(":", "s:"));
-  const hasTls = secure.kind !== "silent" || secure.tlsFault === "distrust";
+  const hasTls = secure.kind !== "silent" || secure.tlsFault === "distrust" || secure.tlsFault === "hang-up";
   return hasTls ? { ...one, why: "it requires TLS", tlsFault: "distrust" } : one;
 }
 
@@ -102,7 +114,7 @@ export async function probeCluster(
   const endMs = ports.clock.nowMs() + silenceMs;
   for (; ; await sleepOn(ports.clock, retryMs)) {
     const asked = await discoverPeers(rpc, urls, { confirm: true });
-    const reports = await Promise.all(asked.map((one) => withProvenReset(rpc, one)));
+    const reports = await Promise.all(asked.map((one) => withProvenFault(rpc, one)));
     const finding = judgeProbe(target, reports);
     const isOpen = ofKind(reports, "silent").some(({ url, isUnknown }) => isUnknown && !target.ownUrls.includes(url));
     if (finding.kind !== "no-quorum" || !isOpen || ports.clock.nowMs() >= endMs) return finding;

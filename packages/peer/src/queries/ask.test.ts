@@ -1,5 +1,9 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { createServer as createTcpServer } from "node:net";
+import { silentLogger } from "@quorate/base";
+import { TlsGate } from "@quorate/platform";
+import { Certificates } from "@quorate/platform/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Dialer } from "../dialing/dialer.ts";
 import { askAt, keptConnections } from "./ask.ts";
@@ -50,4 +54,29 @@ test("a question with a deadline of 50 days waits for its answer", async () => {
   const { server, ask } = await serve();
   server.on("request", (_, response) => setTimeout(() => response.end(), 10));
   expect((await ask({ timeoutMs: 50 * 24 * 3_600_000 }, "/slow")).kind).toBe("answer");
+});
+
+test.each([
+  ["a certificate without the caller's address", { names: "IP:10.0.0.9" }, {}, "hang-up"],
+  ["a list of allowed names without the server's", {}, { allowedCommonNames: ["other"] }, "distrust"],
+  ["a good certificate, and a response that breaks off", {}, {}, undefined],
+])("a question with %s tells whether TLS may be the cause of its failure", async (_, content, settings, tlsFault) => {
+  const files = new Certificates();
+  onTestFinished(() => files.remove());
+  files.createCa("ca");
+  files.certificate("server");
+  files.certificate("caller", content);
+  const gate = new TlsGate({
+    policy: files.policy("server"),
+    logger: silentLogger,
+    endpoint: "peer",
+    protocols: ["http/1.1"],
+    onSecure: (socket) => socket.once("data", () => socket.end("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n")),
+  });
+  const server = createTcpServer((socket) => gate.accept(socket));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const options = { timeoutMs: 30_000, tls: files.policy("caller", settings) };
+  const result = await askAt(`https://127.0.0.1:${server.address().port}`, { path: "/" }, options);
+  expect(result).toMatchObject({ kind: "unknown", isLate: false, tlsFault });
 });

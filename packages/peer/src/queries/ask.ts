@@ -27,11 +27,14 @@ export async function askAt(url: string, question: HttpQuestion, options: AskOpt
   const { method = "GET", path, ...rest } = question;
   const dialer = kept ?? new Dialer({ dialTimeoutMs: 0, tls, localAddress, portFor, closesConnections: true });
   let isOpen = false;
+  let isAfterHandshake = false;
   const onRequest = (request: ClientRequest): void => {
     request.once("socket", (socket) => {
       isOpen = request.reusedSocket;
       if (socket.connecting) socket.once("connect", () => void (isOpen = true));
+      if (!request.reusedSocket) socket.once("secureConnect", () => void (isAfterHandshake = true));
     });
+    request.once("response", () => void (isAfterHandshake = false));
   };
   try {
     return answered(await dialer.exchange(url, method, path, { ...rest, timeoutMs, repeatable: true, onRequest }));
@@ -42,7 +45,7 @@ export async function askAt(url: string, question: HttpQuestion, options: AskOpt
     }
     const error = cause as NodeJS.ErrnoException;
     if (error.code === "ECONNREFUSED" || error.code === "ENOENT") return { kind: "closed" };
-    return { ...noResponse(dialFailure(error, url), isOpen), tlsFault: tlsFaultOf(error, url) };
+    return { ...noResponse(dialFailure(error, url), isOpen), tlsFault: tlsFaultOf(error, url, isAfterHandshake) };
   } finally {
     if (kept === undefined) dialer.close();
   }

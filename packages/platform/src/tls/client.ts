@@ -1,5 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
+import { RefusedServerError } from "./handshake-errors.ts";
 import { isValidFor, mismatchText } from "./names.ts";
 import { refusedCertificate, type TlsPolicy } from "./policy.ts";
 
@@ -19,7 +20,7 @@ export function clientTlsOptions(policy: TlsPolicy): ConnectionOptions {
         policy.ignoresServerName === true || isValidFor(certificate, host)
           ? refusedCertificate(policy, certificate, shown)
           : mismatchText(certificate, host);
-      return refusal === undefined ? undefined : new Error(refusal);
+      return refusal === undefined ? undefined : new RefusedServerError(refusal);
     },
   };
 }

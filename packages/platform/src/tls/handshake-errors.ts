@@ -63,11 +63,24 @@ export function handshakeFailure(error: Error, verificationCode: unknown): Hands
 
 const alertPattern = /alert ([a-z ]+)/;
 
-/** Tells whether a call to a peer port may have failed because of the TLS settings. */
-export function tlsFaultOf(error: NodeJS.ErrnoException, url: string): TlsFault | undefined {
+/** This side has refused the verified certificate of a server, for its names or because it is revoked. */
+export class RefusedServerError extends Error {}
+
+/**
+ * Tells whether a call to a peer port may have failed because of the TLS settings.
+ *
+ * @param isAfterHandshake the call has completed a new handshake, and has got no response.
+ */
+export function tlsFaultOf(
+  error: NodeJS.ErrnoException,
+  url: string,
+  isAfterHandshake: boolean = false,
+): TlsFault | undefined {
   const message = errorText(error);
   if (/wrong version number|packet length too long/.test(message)) return "no-tls";
   if (verification[error.code ?? ""] !== undefined || alertPattern.test(message)) return "distrust";
+  if (error instanceof RefusedServerError) return "distrust";
+  if (isAfterHandshake && (error.code === "ECONNRESET" || error.code === "EPIPE")) return "hang-up";
   return error.code === "ECONNRESET" && /^(http|unix):/.test(url) ? "reset" : undefined;
 }
 
