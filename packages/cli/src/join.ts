@@ -29,9 +29,9 @@ All flags of 'quorate --help' apply, such as --data-dir and --zone. The URL flag
 For an https CLIENT_URL, it trusts --trusted-ca-file, and shows --client-cert-file or else --cert-file.
 `;
 
-class JoinUsageError extends Error {}
+export class JoinUsageError extends Error {}
 
-interface JoinArguments extends ClusterJoinRequest {
+export interface JoinArguments extends ClusterJoinRequest {
   /** The flags of the server. */
   readonly rest: readonly string[];
 }
@@ -44,7 +44,8 @@ function parseUser(text: string): User | undefined {
   return { name, password };
 }
 
-function parseLine(
+/** @throws JoinUsageError, EndpointError */
+export function parseJoinLine(
   args: readonly string[],
   { QUORATE_REPLACE = "", QUORATE_LEARNER = "", QUORATE_USER = "" }: NodeJS.ProcessEnv,
 ): JoinArguments {
@@ -79,6 +80,12 @@ function parseLine(
   return { endpoints, replace, isLearner, user: parseUser(user), rest };
 }
 
+/** Leaves out the variables that only `quorate join` reads, which the server would report as unknown. */
+export function withoutJoinVariables(all: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const { QUORATE_REPLACE: _replace, QUORATE_LEARNER: _learner, QUORATE_USER: _user, ...variables } = all;
+  return variables;
+}
+
 /** @param args the arguments after `join`. Returns the exit code. */
 export async function runJoin(args: readonly string[]): Promise<number> {
   if (args.some((arg) => /^--?h(elp)?$/.test(arg))) {
@@ -87,16 +94,15 @@ export async function runJoin(args: readonly string[]): Promise<number> {
   }
   let line: JoinArguments;
   try {
-    line = parseLine(args, process.env);
+    line = parseJoinLine(args, process.env);
   } catch (error) {
     if (!(error instanceof JoinUsageError || error instanceof EndpointError)) throw error;
     printUsageError(processStreams, "quorate join", `${error.message}\n`, `\n${usage}`);
     return 2;
   }
-  const { QUORATE_REPLACE: _replace, QUORATE_LEARNER: _learner, QUORATE_USER: _user, ...variables } = process.env;
   return await runServer(
     line.rest,
-    variables,
+    withoutJoinVariables(process.env),
     memberUsage("quorate join", ["replace", "learner", "user"]),
     joinLauncher(line, line.rest),
   );

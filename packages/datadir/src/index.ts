@@ -69,6 +69,7 @@ export {
 } from "./files/witness-file.ts";
 export { changesOnlyKeys } from "./files/commit-delay.ts";
 export type { DatabaseFacts } from "./inspection/database-facts.ts";
+export { type DatabaseSize, readDatabaseSize } from "./inspection/database-size.ts";
 export { clusterIdOf, forkOf } from "./inspection/forks.ts";
 export { type DirectoryHolder, holdersOf } from "./inspection/holders.ts";
 export {

@@ -37,7 +37,8 @@ export interface ProbeTarget {
 }
 
 export type ClusterFinding =
-  | { readonly kind: "quorum" }
+  /** `running` has the other members of Quorate that have answered. */
+  | { readonly kind: "quorum"; readonly running: readonly { readonly name: string; readonly url: string }[] }
   | { readonly kind: "no-quorum" }
   /** `refusals` has the URL and the error of each machine with other TLS settings. */
   | { readonly kind: "locked-out"; readonly refusals: readonly string[] };
@@ -71,8 +72,9 @@ export function judgeProbe(target: ProbeTarget, all: readonly ReportFromUrl[]): 
   const reports = all.filter((one) => !isSelf(one));
   // A stored address may have passed to a member of another cluster.
   const meant = new Set([member?.clusterId, ...clusterIdsIn(reports.filter((one) => isAtOneOf(one, seedPeers)))]);
-  if (canReachQuorum(reports.filter((one) => clusterIdsIn([one]).some((id) => meant.has(id)))))
-    return { kind: "quorum" };
+  const ofCluster = reports.filter((one) => clusterIdsIn([one]).some((id) => meant.has(id)));
+  const running = ofKind(ofCluster, "member").map(({ handshake, url }) => ({ name: handshake.name, url }));
+  if (canReachQuorum(ofCluster)) return { kind: "quorum", running };
   // The list of seed peers may be out of date, so the disk outranks it.
   const expected = storedUrls.length > 0 ? storedUrls : seedPeers;
   const refusals = ofKind(reports, "silent")

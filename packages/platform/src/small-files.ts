@@ -13,6 +13,7 @@ import {
   readFileSync,
   realpathSync,
   renameSync,
+  statfsSync,
   statSync,
   writeFileSync,
   writeSync,
@@ -60,6 +61,12 @@ export function checkWritable(path: string, createsParents: boolean): void {
     if (createsParents && !existsSync(parent)) checkWritable(parent, true);
     else accessSync(parent, constants.W_OK | constants.X_OK);
   }
+}
+
+/** Tells whether the file system of a path can take another file. Some count no inodes. @throws the system's error. */
+export function hasFreeInodes(path: string): boolean {
+  const { files, ffree } = statfsSync(path);
+  return files === 0 || ffree > 0;
 }
 
 /** Creates a directory with its parents. Node's own recursive option never returns below /proc. This function throws. */

@@ -2,10 +2,31 @@ import { expect, test } from "vitest";
 import { environmentFiles } from "../testing/environment-files.ts";
 import { parseEnvironmentFile } from "./environment-file.ts";
 import { meantVariable } from "./spelling.ts";
-import { parseUnit } from "./unit.ts";
 
-test.each(environmentFiles)("an environment file with %s is read as by systemd", (_, text, variables, ignoredLines) => {
-  expect(parseEnvironmentFile(text)).toEqual({ variables, ignoredLines });
+test.each(environmentFiles)(
+  "an environment file with %s is read as by systemd",
+  (_, text, variables, ignoredLines, swallowedLines = []) => {
+    expect(parseEnvironmentFile(Buffer.from(text).toString(), 252)).toEqual({
+      variables,
+      ignoredLines,
+      swallowedLines,
+    });
+  },
+);
+
+test("from systemd 254 on, a backslash does not continue a comment", () => {
+  expect(parseEnvironmentFile("# a \\\nA=1\n", 254)).toEqual({
+    variables: { A: "1" },
+    ignoredLines: [],
+    swallowedLines: [],
+  });
+});
+
+test.each([
+  ["a Latin-1 letter in a value", Buffer.from("A=Zürich\n", "latin1")],
+  ["UTF-16", Buffer.from("\ufeffA=1\n", "utf16le")],
+])("an environment file with %s is refused", (_, bytes) => {
+  expect(parseEnvironmentFile(bytes.toString(), 252)).toBeUndefined();
 });
 
 test.each([
@@ -21,25 +42,4 @@ test.each([
   ["NODE_OPTIONS", undefined],
 ])("the variable %s is a misspelling of %s", (name, meant) => {
   expect(meantVariable(name)).toBe(meant);
-});
-
-test("the settings of a unit include its drop-ins, and leave out an optional file that is missing", () => {
-  const shown = [
-    "LoadState=loaded",
-    "MainPID=12",
-    "User=quorate",
-    'Environment=A=1 "B=x \\"y\\"" C=a=b',
-    "EnvironmentFiles=/etc/quorate/member.env (ignore_errors=no)",
-    "EnvironmentFiles=/no such/file (ignore_errors=yes)",
-    "ExecStart={ path=/usr/bin/quorate ; argv[]=/usr/bin/quorate start }",
-  ];
-  expect(parseUnit(shown.join("\n"))).toMatchObject({
-    variables: { A: "1", B: 'x "y"', C: "a=b" },
-    files: ["/etc/quorate/member.env"],
-    user: "quorate",
-    pid: 12,
-    workingDirectory: "/",
-    hasOwnCommand: true,
-  });
-  expect(parseUnit("LoadState=not-found\n")).toBeUndefined();
 });

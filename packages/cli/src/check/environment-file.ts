@@ -7,6 +7,8 @@ export interface EnvironmentFile {
   readonly variables: Readonly<Record<string, string>>;
   /** The numbers of the lines that are no comments, and that systemd ignores all the same. */
   readonly ignoredLines: readonly number[];
+  /** The numbers of the lines with a setting that systemd takes for the rest of a comment. */
+  readonly swallowedLines: readonly number[];
 }
 
 /** A part in quotation marks may span lines. Without the closing mark, it lasts to the end of the file. */
@@ -16,6 +18,11 @@ const doubleQuoted = /"((?:[^"\\]|\\[^])*)"?/.source;
 const plain = /((?:[^\\\r\n]|\\[^])+)/.source;
 const valuePart = new RegExp(`[ \\t]*(?:${singleQuoted}|${doubleQuoted}|${plain})`, "y");
 const lineStart = /[ \t\r\n]*(?:[#;][^\r\n]*|([^=\r\n]*)(=?))/y;
+/** Before this version of systemd, a backslash continues a comment on the next line. */
+const plainCommentsVersion = 254;
+const olderLineStart = /[ \t\r\n]*(?:[#;](?:[^\\\r\n]|\\[^]?)*|([^=\r\n]*)(=?))/y;
+/** Other lines may be the rest of a value that is commented out on purpose. */
+const swallowedSetting = /(?<=\\\n)[ \t]*[A-Z_][A-Z\d_]*[ \t]*=/g;
 
 function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {
   pattern.lastIndex = at;
@@ -29,13 +36,23 @@ function textOf([, single, double, bare = ""]: RegExpExecArray): string {
   return bare.replace(/(?<!\\)[ \t]+$/, "").replaceAll(/\\([^])/g, unescape);
 }
 
-export function parseEnvironmentFile(text: string): EnvironmentFile {
+/**
+ * @param text decoded as UTF-8, with U+FFFD for other bytes. systemd accepts those only in a comment.
+ * @param systemdVersion 0 if it is unknown.
+ * @returns undefined if systemd refuses the file for its encoding.
+ */
+export function parseEnvironmentFile(text: string, systemdVersion: number): EnvironmentFile | undefined {
+  if (text.includes("\0")) return undefined;
+  const startPattern = systemdVersion < plainCommentsVersion ? olderLineStart : lineStart;
+  const lineAt = (at: number): number => text.slice(0, at).split("\n").length;
   const variables = new Map<string, string>();
   const ignoredLines: number[] = [];
+  const swallowedLines: number[] = [];
   for (let at = 0; at < text.length;) {
-    const [start = "", typedName, equals] = matchAt(lineStart, text, at) ?? [];
+    const [start = "", typedName, equals] = matchAt(startPattern, text, at) ?? [];
+    for (const { index } of start.matchAll(swallowedSetting)) swallowedLines.push(lineAt(at + index));
     at += start.length;
-    const lineNumber = text.slice(0, at).split("\n").length;
+    const lineNumber = lineAt(at);
     let value = "";
     for (let part = equals ? matchAt(valuePart, text, at) : null; part !== null; part = matchAt(valuePart, text, at)) {
       value += textOf(part);
@@ -43,9 +60,10 @@ export function parseEnvironmentFile(text: string): EnvironmentFile {
     }
     if (typedName === undefined) continue;
     const name = typedName.replace(/[ \t]+$/, "");
+    if (equals && (name + value).includes("\ufffd")) return undefined;
     if (equals && /^[A-Za-z_]\w*$/.test(name)) variables.set(name, value);
     // An editor may put a byte order mark before the first comment.
     else if (!/^\s*([#;]|$)/.test(name + equals)) ignoredLines.push(lineNumber);
   }
-  return { variables: Object.fromEntries(variables), ignoredLines };
+  return { variables: Object.fromEntries(variables), ignoredLines, swallowedLines };
 }

@@ -1,9 +1,10 @@
-/** Environment files with the variables that systemd takes from them. A slow test compares these with real systemd. */
+/** Environment files with the variables that systemd 252 takes from them. A slow test compares these with real systemd. */
 export const environmentFiles: readonly (readonly [
   title: string,
-  text: string,
+  text: string | Buffer,
   variables: Readonly<Record<string, string>>,
   ignoredLines: readonly number[],
+  swallowedLines?: readonly number[],
 ])[] = [
   ["comments and empty lines", "# A=0\n\n; A=1\n  A=2\nB=", { A: "2", B: "" }, []],
   ["a repeated name", "A=1\nA=2\n", { A: "2" }, []],
@@ -18,4 +19,8 @@ export const environmentFiles: readonly (readonly [
   ["lines of YAML and of flags", "A: 1\n--name=m1\nB=2\n", { B: "2" }, [1, 2]],
   ["a byte order mark before a variable", "\ufeffA=1\nB=2\n", { B: "2" }, [1]],
   ["a byte order mark before a comment", "\ufeff# A=1\nB=2\n", { B: "2" }, []],
+  ["a Latin-1 letter in a comment", Buffer.from("# Zürich\nA=1\n", "latin1"), { A: "1" }, []],
+  ["a setting after a comment that ends in a backslash", "A=1\n# C:\\\nB=2\nC=3\n", { A: "1", C: "3" }, [], [3]],
+  ["a continued value that is commented out", "#A=a,\\\n#b,\\\n  m3=c\nB=2\n", { B: "2" }, []],
+  ["comments that end in two backslashes, or in one and CRLF", "# \\\\\nA=1\n# \\\r\nB=2\n", { A: "1", B: "2" }, []],
 ];

@@ -2,15 +2,16 @@
 import { errorText, type Logger } from "@quorate/base";
 import { type ServerCommand, type ServerConfig, withoutStart } from "@quorate/config";
 import { authVariableIn } from "@quorate/server";
-import { type ReadCommand, readerOf } from "../launcher.ts";
+import { type Launcher, type ReadCommand, readerOf } from "../launcher.ts";
 import { chooseSettings } from "../start/machine-settings.ts";
-import { rehearseStart, type ServiceFacts } from "./start-checks.ts";
+import type { ServiceFacts } from "./service.ts";
+import { rehearseStart } from "./start-checks.ts";
 
 export interface CheckRequest {
   readonly args: readonly string[];
   readonly variables: Readonly<Record<string, string | undefined>>;
-  /** The command is `quorate start`. Otherwise it is that only if the settings have seed peers, as in the unit. */
-  readonly isStart: boolean;
+  /** `by-settings`: `quorate start` if the settings have seed peers, as in the shipped unit. A launcher is for `quorate join`. */
+  readonly mode: "start" | "flags" | "by-settings" | Launcher;
   readonly service: ServiceFacts;
   /** Receives the settings when they have been read. */
   onSettings(config: ServerConfig): void;
@@ -27,14 +28,14 @@ function hasSeedPeers(read: ReadCommand): boolean {
 
 /** Logs an error for each problem. @returns the command, whose problems of usage the caller must report. */
 export async function checkMemberSettings(request: CheckRequest, logger: Logger): Promise<ServerCommand | undefined> {
-  const { args, variables, service } = request;
+  const { args, variables, mode, service } = request;
   const read = await readerOf(args, variables);
   const chosen =
-    request.isStart || variables["QUORATE_PEERS"] !== undefined || hasSeedPeers(read)
+    mode === "start" || (mode === "by-settings" && (variables["QUORATE_PEERS"] !== undefined || hasSeedPeers(read)))
       ? await chooseSettings(read).catch((error: unknown) =>
           logger.log("error", "cannot examine this machine", { error: errorText(error) }),
         )
-      : { command: read(withoutStart) };
+      : { command: typeof mode === "string" ? read(withoutStart) : (await mode.launch(read)).command };
   if (chosen === undefined) return undefined;
   const { command, settings } = chosen;
   if (command.kind === "help" || command.kind === "version") return command;

@@ -1,6 +1,14 @@
 /** The steps of a start that can fail because of a setting. Here they change nothing, and work next to the running member. */
+import { dirname } from "node:path";
 import { deadlinesFor, errorText, type Logger, newScheduler, silentLogger } from "@quorate/base";
-import { goErrorText, isSelfSigned, type MemberUrl, type ServerConfig, type TlsConfig } from "@quorate/config";
+import {
+  goErrorText,
+  isSelfSigned,
+  listensWithTls,
+  type MemberUrl,
+  type ServerConfig,
+  type TlsConfig,
+} from "@quorate/config";
 import {
   checkDirectory,
   checkOwner,
@@ -8,6 +16,7 @@ import {
   loggedMemberId,
   missingVolume,
   pathsOf,
+  readDatabaseSize,
   storedMember,
   toBootError,
 } from "@quorate/datadir";
@@ -20,7 +29,7 @@ import {
   probeCluster,
 } from "@quorate/machine";
 import type { MemberOptions, StartMode } from "@quorate/member";
-import { checkWritable, logDescriptorOf, NodeClock, NodeDisk } from "@quorate/platform";
+import { checkWritable, logDescriptorOf, NodeClock, NodeDisk, warnOfLowMemory } from "@quorate/platform";
 import { isSameFolder, otherProcesses, ownerOf, tcpListeners } from "@quorate/platform/other-processes";
 import {
   checkAddresses,
@@ -37,17 +46,11 @@ import { seedUrlsOf } from "../seed-urls.ts";
 import { openKeyPolicies } from "../start/key-policies.ts";
 import { peersPortOf } from "../start/quorate-start.ts";
 import { awaitedMountOf } from "../volumes.ts";
+import type { CheckFinding } from "./finding.ts";
+import { judgeCertificate, ownCertificateUses } from "./own-certificates.ts";
 import { findRunningMember, type RunningMember } from "./running-member.ts";
-
-/** What a service manager adds to the settings. */
-export interface ServiceFacts {
-  /** The process that it runs now, or 0. */
-  readonly pid: number;
-  /** The member gets the right to listen at ports below 1024. */
-  readonly mayUseLowPorts: boolean;
-  /** Tells whether it creates this path before the start, or gives it to the user of the member. */
-  readonly prepares: (path: string) => boolean;
-}
+import type { ServiceFacts } from "./service.ts";
+import { diskRoomAt, judgeDisk, judgeQuota } from "./space.ts";
 
 export interface CheckedStart {
   readonly config: ServerConfig;
@@ -70,16 +73,69 @@ function checkPath(flag: string, path: string, createsParents: boolean): void {
   }
 }
 
-function checkLogs({ config: { log }, service }: CheckedStart): void {
-  const targets = [
-    ...log.outputs.map((path) => ["--log-outputs", path] as const),
-    ["--audit-log", log.auditLog] as const,
-  ];
-  for (const [flag, path] of targets) {
-    if (path === "" || logDescriptorOf(path) !== undefined || service.prepares(path)) continue;
+type FlagAndPath = readonly [flag: string, path: string];
+
+const given = (all: readonly FlagAndPath[]): FlagAndPath[] => all.filter(([, path]) => path !== "");
+
+const logFilesOf = ({ log }: ServerConfig): FlagAndPath[] =>
+  given([...log.outputs.map((path) => ["--log-outputs", path] as const), ["--audit-log", log.auditLog]]).filter(
+    ([, path]) => logDescriptorOf(path) === undefined,
+  );
+
+const foldersOf = ({ dataDir, walDir }: ServerConfig): FlagAndPath[] =>
+  given([
+    ["--data-dir", dataDir],
+    ["--wal-dir", walDir],
+  ]);
+
+function checkLogs({ config, service }: CheckedStart): void {
+  for (const [flag, path] of logFilesOf(config)) {
+    if (service.prepares(path)) continue;
     checkPath(flag, path, false);
-    if (disk.info(path)?.kind === "directory") throw new Error(`${flag} ${path}: is a directory`);
+    const kind = disk.info(path)?.kind;
+    if (kind === "directory") throw new Error(`${flag} ${path}: is a directory`);
+    // A rotation renames the file.
+    if (kind === "file" && config.log.rotation !== undefined) checkPath(flag, dirname(path), false);
   }
+}
+
+/** The permissions may allow a path that the service makes read-only, or hides. */
+function deniedPaths({ config, service }: CheckedStart): CheckFinding[] {
+  const tlsFiles = (prefix: string, tls: TlsConfig): FlagAndPath[] => [
+    [`${prefix}cert-file`, tls.certFile],
+    [`${prefix}key-file`, tls.keyFile],
+    [`${prefix}client-cert-file`, tls.clientCertFile],
+    [`${prefix}client-key-file`, tls.clientKeyFile],
+    [`${prefix}trusted-ca-file`, tls.trustedCaFile],
+  ];
+  const read = given([
+    ["--cluster-key", config.clusterKey],
+    ...(listensWithTls(config, "client") ? tlsFiles("--", config.clientTls) : []),
+    ...tlsFiles("--peer-", config.peerTls),
+  ]);
+  const denied = (use: "read" | "write", all: readonly FlagAndPath[]): CheckFinding[] =>
+    all.flatMap(([flag, path]) => {
+      const why = service.whyDenied(path, use);
+      return why === undefined
+        ? []
+        : { level: "error", title: `the unit cannot ${use} a path`, text: `${flag} ${path}: ${why}` };
+    });
+  return [...denied("write", [...foldersOf(config), ...logFilesOf(config)]), ...denied("read", read)];
+}
+
+function fullDisks(config: ServerConfig): CheckFinding[] {
+  // A device or a pipe needs no room.
+  const logs = logFilesOf(config).filter(([, path]) => ownerOf(path) === undefined || disk.info(path)?.kind === "file");
+  return [...foldersOf(config), ...logs].flatMap(([flag, path]) =>
+    judgeDisk(`${flag} ${path}`, diskRoomAt(disk, path)),
+  );
+}
+
+async function exceededQuota({ config, service }: CheckedStart): Promise<CheckFinding[]> {
+  const { databasePath } = pathsOf(config);
+  if (service.prepares(databasePath) || disk.info(databasePath) === undefined) return [];
+  const size = await readDatabaseSize(databasePath, config.quotaBackendBytes, { disk, clock, logger: silentLogger });
+  return size === undefined ? [] : judgeQuota(config.quotaBackendBytes, size);
 }
 
 /** A start by hand, as root, leaves files that the user of the unit cannot open. */
@@ -144,8 +200,12 @@ function openTls(config: ServerConfig, logger: Logger): Promise<TlsPolicies> {
   );
 }
 
-async function checkPeers(config: ServerConfig, tls: TlsPolicies, storedUrls: readonly string[]): Promise<void> {
-  if (isSelfSigned(config.peerTls)) return;
+async function checkPeers(
+  config: ServerConfig,
+  tls: TlsPolicies,
+  storedUrls: readonly string[],
+): Promise<CheckFinding[]> {
+  if (isSelfSigned(config.peerTls)) return [];
   const dial = { tls: tls.peer, localAddress: localAddress(config) };
   const ports = { clock, peerRpc: createPeerQueries(newScheduler(clock), silentLogger, dial) };
   const mode: StartMode =
@@ -156,6 +216,11 @@ async function checkPeers(config: ServerConfig, tls: TlsPolicies, storedUrls: re
     ownUrls: config.initialAdvertisePeerUrls.map(({ text }) => text),
   });
   if (finding.kind === "locked-out") throw new Error(lockedOutText(finding.refusals));
+  const isJoining = finding.kind === "quorum" && mode.kind === "start" && !hasMemberFiles(disk, config.dataDir);
+  const namesake = isJoining ? finding.running.find(({ name }) => name === config.name) : undefined;
+  if (namesake === undefined) return [];
+  const text = `a member named ${config.name} runs at ${namesake.url}; choose another --name, or stop that member to replace it`;
+  return [{ level: "error", title: "the cluster would refuse this machine", text }];
 }
 
 /** Logs an error for each step that fails, and goes on with the others. */
@@ -172,6 +237,9 @@ export async function rehearseStart(start: CheckedStart, logger: Logger): Promis
       return undefined;
     }
   }
+  const show = (findings: readonly CheckFinding[] = []): void => {
+    for (const { level, title, text } of findings) logger.log(level, title, { error: text });
+  };
   const running = findRunningMember(config, {
     listeners: tcpListeners(),
     processes: otherProcesses(),
@@ -183,13 +251,20 @@ export async function rehearseStart(start: CheckedStart, logger: Logger): Promis
   report("the machine would only wait", awaitedMountOf(config) ?? start.obstacle);
   const storedUrls =
     running.problem === undefined ? await attempt("cannot use the data directory", () => checkData(start, logger)) : [];
+  if (running.problem === undefined && storedUrls !== undefined)
+    show(await attempt("cannot read the database", () => exceededQuota(start)));
   await attempt("cannot write the log", () => checkLogs(start));
+  show(deniedPaths(start));
+  show(fullDisks(config));
+  warnOfLowMemory(logger, service.memoryBytes);
   await attempt("cannot listen", () => checkPorts(start, running, logger));
   report(
     "nobody could log in at this member",
     await openTokens(config, clock).then((one) => (one instanceof Error ? one.message : undefined)),
   );
   const tls = await attempt("cannot use the TLS settings", () => openTls(config, logger));
-  if (tls !== undefined && storedUrls !== undefined)
-    await attempt("this machine cannot call the others", () => checkPeers(config, tls, storedUrls));
+  if (tls === undefined) return;
+  for (const use of await ownCertificateUses(config, tls)) show(judgeCertificate(use, clock.wallMs()));
+  if (storedUrls !== undefined)
+    show(await attempt("this machine cannot call the others", () => checkPeers(config, tls, storedUrls)));
 }

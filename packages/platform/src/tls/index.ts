@@ -3,7 +3,7 @@ export { distrustedEvent } from "./dismissal.ts";
 export { type TlsFileEvents, type TlsFileNames, TlsFiles } from "./files.ts";
 export { TlsGate, type TlsGateOptions } from "./gate.ts";
 export { dialFailure, tlsFaultOf } from "./handshake-errors.ts";
-export { isHost, subjectText } from "./names.ts";
+export { isHost, isValidFor, namesAddress, subjectText } from "./names.ts";
 export { type OwnCertificate, ownCertificate } from "./own-certificate.ts";
 export { keyPairProblem, parseCertificates, pemText } from "./pem.ts";
 export type { CertificateInUse, SecureConnection, TlsMaterial, TlsPolicy, TlsVersions } from "./policy.ts";
