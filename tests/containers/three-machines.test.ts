@@ -226,6 +226,20 @@ describe.skipIf(!canBootDebian)("three minimal Debian machines", { timeout }, ()
     await m1.run("quoratectl member status --wait 1m");
   });
 
+  test("doctor's first step for a member that exits at each start shows the cause", async () => {
+    const [m1, , m3] = machines;
+    onTestFinished(async () => {
+      await restoreSettings();
+      await m3.run(until("systemctl restart quorate"));
+      await m1.run("quoratectl member status --wait 1m");
+    });
+    await m3.run(`echo ETCD_MAX_WALS=plenty >> ${settings}`, "! systemctl restart quorate");
+    const { findings } = JSON.parse((await m1.try("quoratectl doctor -w json")).stdout);
+    const [first] = findings.find(({ code }) => code === "member-dead").steps;
+    expect(first.on).toBe("m3");
+    expect(await m3.run(first.command)).toContain("plenty");
+  });
+
   test("the check reads drop-ins, and takes no variable of the shell for one of the unit", async () => {
     onTestFinished(restoreSettings);
     const [m1] = machines;
