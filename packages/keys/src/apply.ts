@@ -16,6 +16,7 @@ import { KeysError } from "./errors.ts";
 import { type KeyDifference, isSame, type KeyPlan, type Skipped, type TransactionRule } from "./plan.ts";
 import { shortKeyText } from "./quoting.ts";
 import type { ReadOptions } from "./ranges.ts";
+import { unlessDenied } from "./readable-ranges.ts";
 
 export interface Applied {
   /** The keys that were left out, in addition to those of the plan. */
@@ -43,19 +44,49 @@ export const waitOnClock = ({ time }: Client, ms: number): Promise<void> =>
 
 const leaseCallsMax = 64;
 
-/** Returns the keys that can still get their lease, and adds the others to `skipped`. */
-export async function withLiveLeases<Key extends KeyDifference>(
+/** Returns the keys that can get their lease, and adds the others to `skipped`. `isUsable` gets one key of each lease. */
+async function withUsableLeases<Key extends KeyDifference>(
+  keys: readonly Key[],
+  skipped: Skipped[],
+  why: Skipped["why"],
+  isUsable: (lease: bigint, sample: Key) => Promise<boolean>,
+): Promise<Key[]> {
+  const samples = new Map(keys.flatMap((one) => (one.wanted?.lease ? [[one.wanted.lease, one] as const] : [])));
+  const unusable = new Set<bigint | undefined>();
+  const ask = async ([id, sample]: [bigint, Key]) => ({ id, isGood: await isUsable(id, sample) });
+  for await (const { id, isGood } of mapAhead(samples, leaseCallsMax, ask)) if (!isGood) unusable.add(id);
+  for (const one of keys) if (unusable.has(one.wanted?.lease) && one.isOptional !== true) skipped.push({ ...one, why });
+  return keys.filter((one) => !unusable.has(one.wanted?.lease));
+}
+
+/** Returns the keys whose lease has not ended, and adds the others to `skipped`. */
+export const withLiveLeases = <Key extends KeyDifference>(
   client: Client,
   keys: readonly Key[],
   skipped: Skipped[],
-): Promise<Key[]> {
-  const leases = new Set(keys.flatMap((one) => one.wanted?.lease || []));
-  const ended = new Set<bigint | undefined>();
-  const ask = async (id: bigint) => ({ id, ttl: (await client.leaseTimeToLive(toLeaseId(id))).ttl });
-  for await (const { id, ttl } of mapAhead(leases, leaseCallsMax, ask)) if (ttl < 0) ended.add(id);
-  for (const one of keys)
-    if (ended.has(one.wanted?.lease) && one.isOptional !== true) skipped.push({ ...one, why: "leaseEnded" });
-  return keys.filter((one) => !ended.has(one.wanted?.lease));
+): Promise<Key[]> =>
+  withUsableLeases(keys, skipped, "leaseEnded", async (id) => (await client.leaseTimeToLive(toLeaseId(id))).ttl >= 0);
+
+/**
+ * Returns the keys whose lease the user may use, and adds the others to `skipped`.
+ *
+ * A put with a lease needs the permission to write all keys of that lease. No read tells that, and the versions of etcd
+ * differ in it. But a member checks both branches of a transaction, and one without a comparison never takes the second.
+ * So a put in that branch tests the permission, and writes nothing.
+ */
+function withPermittedLeases(
+  client: Client,
+  keys: readonly KeyDifference[],
+  skipped: Skipped[],
+): Promise<KeyDifference[]> {
+  const mayPut = async (key: Uint8Array, lease: bigint): Promise<boolean> => {
+    const failure = [{ ...newRequestOp(), requestPut: { ...newPutRequest(), key, lease: toLeaseId(lease) } }];
+    return (await client.txn({ failure }).catch(unlessDenied)) !== undefined;
+  };
+  // If the key is refused without its lease too, the lease is not the cause.
+  const isUsable = async (lease: bigint, { key }: KeyDifference): Promise<boolean> =>
+    (await mayPut(key, lease)) || !(await mayPut(key, 0n));
+  return withUsableLeases(keys, skipped, "leaseDenied", isUsable);
 }
 
 const toOp = ({ key, wanted }: KeyDifference): RequestOp =>
@@ -93,8 +124,9 @@ async function attempt(
     invariant(left.length < keys.length, "a failed comparison shows a changed key");
     return left;
   } catch (error) {
-    if (!(error instanceof KvError && error.code === "leaseNotFound")) throw error;
-    const left = await withLiveLeases(client, keys, skipped);
+    const code = error instanceof KvError ? error.code : undefined;
+    if (code !== "leaseNotFound" && code !== "permissionDenied") throw error;
+    const left = await (code === "leaseNotFound" ? withLiveLeases : withPermittedLeases)(client, keys, skipped);
     if (left.length === keys.length) throw error;
     return left;
   }

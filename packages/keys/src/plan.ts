@@ -15,6 +15,7 @@ export interface Skipped extends KeyDifference {
   /** `skipLine` explains each. */
   readonly why:
     | "leaseEnded"
+    | "leaseDenied"
     | "createdAgain"
     | "changed"
     | "mayBeDeleted"

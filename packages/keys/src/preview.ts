@@ -17,6 +17,7 @@ function stateText({ value, lease }: KeyValue, other: KeyValue | undefined): str
 export function skipLine({ key, wanted, now, why }: Skipped): string {
   const reasons: Record<Skipped["why"], string> = {
     leaseEnded: `its lease ${leaseHex(wanted?.lease ?? 0n)} has expired or was revoked`,
+    leaseDenied: `its lease ${leaseHex(wanted?.lease ?? 0n)} has a key that this user may not write`,
     createdAgain: "it was created again",
     changed: "another client has changed it",
     mayBeDeleted: "a client may have deleted it since",
