@@ -70,6 +70,9 @@ export function survivesLess(after: PlanStep | undefined, before: PlanStep | und
   return (["members", "zones"] as const).some((kind) => (after?.canLose?.[kind] ?? 0) < (before?.canLose?.[kind] ?? 0));
 }
 
+/** Explains the zones in a plan for members of etcd. */
+export const foreignZonesNote = "Members of etcd have no zones. Each counts as a zone of its own.";
+
 /** Returns a text such as `1 member or 0 zones`. */
 export function canLoseText(state: PlanStep | undefined, separator = " or "): string {
   const { members = 0, zones = 0 } = state?.canLose ?? {};

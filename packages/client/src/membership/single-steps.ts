@@ -13,6 +13,7 @@ import {
   encodeMoveLeaderRequest,
   explainQuorum,
   foreignChange,
+  foreignZonesNote,
   isAddition,
   type KnownPlan,
   KvError,
@@ -67,7 +68,7 @@ export async function planSingleSteps(
   checkConfiguration(layoutOfStatus(status), configuration);
   const plan = makePlan(layoutOfStatus(status), edits);
   const hasUnknownZone = status.members.some(({ isForeign }) => isForeign);
-  const zones = hasUnknownZone ? ["Members of etcd have no zones. Each counts as a zone of its own."] : [];
+  const zones = hasUnknownZone ? [foreignZonesNote] : [];
   return { ...plan, missingGuarantees: [...takenByClient, ...zones, ...plan.missingGuarantees] };
 }
 
