@@ -62,10 +62,13 @@ describe.runIf(hasBrowser)("the console", { timeout: 180_000 }, () => {
     await see(page, "The undo has restored nothing");
     await press(page, "Close");
     await press(page, "Undo…");
-    await see(page, /This undo would restore nothing.*"late\/a"/s);
+    await see(page, /This undo would restore nothing.*"late\/a": it has changed again since/s);
     expect(await page.getByRole("button", { name: "Apply" }).isDisabled()).toBe(true);
     await inspect(page, "undo-nothing");
     expect((await keys.get("a")).value).toBe("new");
+    await press(page, "Close");
+    await press(page, "Dismiss");
+    await card(page, "Undo").waitFor({ state: "detached" });
   });
 
   test("the page and the filter of a folder outlast a reload, an open key and Back", async () => {

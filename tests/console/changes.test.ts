@@ -15,7 +15,7 @@ describe.runIf(hasBrowser)("the editor of the console", { timeout: 180_000 }, ()
   const openKey = async (key, cluster = started().cluster) =>
     await open(`${(await startConsole(cluster, "--allow-changes")).url}#keys?key=${key}`);
 
-  test("a deletion spares a value that is newer than its dialog, and its undo command outlasts a reload", async () => {
+  test("a deletion spares a value that is newer than its dialog, and its undo command outlasts a reload and ends the offer", async () => {
     const keys = started().etcd.keyspace("");
     await keys.put("race/a", "seen");
     const page = await openKey("race/a");
@@ -37,7 +37,6 @@ describe.runIf(hasBrowser)("the editor of the console", { timeout: 180_000 }, ()
     const env = { PATH: `${dirname(ownBinary("quoratectl"))}:${process.env["PATH"]}` };
     expect(await runProgram("sh", ["-c", `echo y | ${command}`], { env })).toMatchObject({ code: 0 });
     expect((await keys.get("race/a")).value).toBe("Delete all…");
-    await press(page, "Dismiss");
     await card(page, "Undo").waitFor({ state: "detached" });
   });
 

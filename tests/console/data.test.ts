@@ -91,17 +91,12 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await see(page, "150 to put, 0 to delete, 0 to skip. This needs 2 transactions");
     await see(page.getByRole("dialog"), "<img src=x");
     await inspect(page, `${program}-undo`);
+    await see(card(page, "Undo"), "--revisions=");
     await keys.put("app/users/1000", "after the preview");
     await press(page, "Apply");
     await see(page, '"app/users/1000": another client has changed it');
     expect(await keys.count()).toBe(153);
     await press(page, "Close");
-    await press(page, "Undo…");
-    await see(page, '"app/users/1000": it has changed again since');
-    await see(page, "This undo would restore nothing");
-    await press(page, "Close");
-    await see(card(page, "Undo"), "--revisions=");
-    await press(page, "Dismiss");
     expect([await keys.count(), (await keys.get("app/users/1000")).value]).toEqual([153, "after the preview"]);
     await card(page, "Undo").waitFor({ state: "detached" });
   });
@@ -211,7 +206,6 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       await press(page, "Save…");
       await runShown();
       expect((await keys.get(key))?.value).toBe(`${markup}\n%s ü`);
-      await answering(page, "accept", () => press(page, "Reload"));
       await press(page, "Delete…");
       await runShown();
       expect(await keys.count()).toBe(0);

@@ -46,7 +46,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     });
 
   if (program === "quorate")
-    test("the row of a member that lacks CPU says so, and does not offer the leadership", long, async () => {
+    test("the row of a member that lacks CPU says so, and why it gets no leadership", long, async () => {
       const { cluster } = started();
       const leader = await cluster.leader();
       const [slow, fast] = cluster.members.filter((member) => member !== leader);
@@ -57,8 +57,9 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
         await route.fulfill({ json: state });
       });
       await see(page, "! slow");
-      const offers = ({ name }) => page.getByRole("button", { name: `Make ${name} the leader` }).count();
-      expect([await offers(slow), await offers(fast)]).toEqual([0, 1]);
+      const offers = ({ name }) => page.getByRole("button", { name: `Make ${name} the leader` }).isEnabled();
+      await see(card(page, "Members"), "lacks CPU, so it should not lead");
+      expect([await offers(slow), await offers(fast)]).toEqual([false, true]);
       await inspect(page, "slow");
       await page.unrouteAll({ behavior: "wait" });
     });
@@ -130,6 +131,19 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     },
   );
 
+  test("the page and its dialogs speak of zones only if a member has one", long, async () => {
+    const page = await open((await startConsole(started().cluster)).url);
+    const hasZones = program === "quorate";
+    expect(/zone/.test(await card(page, "Quorum").getByRole("status").innerText())).toBe(hasZones);
+    await goTo(page, "Change members");
+    await press(page, "Remove");
+    await page.getByLabel("Member that leaves").selectOption({ label: "m3 (healthy)" });
+    await press(page, "Show the plan");
+    await see(page, `survives less: 0 members${hasZones ? " or 0 zones" : ""}, instead of 1 member`);
+    await inspect(page, `${program}-removal`);
+    expect(/zone/.test(await page.getByRole("dialog").innerText())).toBe(hasZones);
+  });
+
   test("a member is replaced from the page, after a cancelled try", long, async () => {
     const { cluster, etcd } = started();
     await etcd.keyspace("").put("a", "kept");
@@ -157,6 +171,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await plan(newcomer.peerUrl);
     await apply(page);
     await see(card(page, "Running change"), "quorate join");
+    expect(/1 zone/.test(await card(page, "Running change").innerText())).toBe(program === "quorate");
     await inspect(page, `${program}-running`);
     if (program === "quorate") newcomer.startJoining(cluster.endpoints.slice(0, 2), `--name=${name}`, "--zone=c");
     else newcomer.start();

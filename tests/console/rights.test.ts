@@ -61,6 +61,18 @@ describe.runIf(hasBrowser).each(programs.filter((one) => serverCommand(one) !== 
     const shown = program === "etcd-3.4" ? locks : page.locator("main");
     expect(await shown.innerText()).not.toMatch(/secret|permission denied/);
     await inspect(page, `${program}-rights-locks`);
+    if (program !== "etcd-3.4") {
+      const keysOf = ({ leaseId }) =>
+        card(page, "Leases")
+          .getByRole("row", { name: leaseId.toString(16) })
+          .getByRole("cell")
+          .nth(1)
+          .innerText();
+      expect(await keysOf(own)).not.toContain("hidden");
+      expect(await keysOf(shared)).toMatch(/^app\/shared.* and keys that are hidden from this user$/);
+      await page.evaluate(`location.hash = "#leases?lease=${foreign.leaseId.toString(16)}"`);
+      expect(await keysOf(foreign)).toBe("hidden from this user");
+    }
 
     await goTo(page, "Space");
     await page.getByText("Download a backup").click();
@@ -77,8 +89,47 @@ describe.runIf(hasBrowser).each(programs.filter((one) => serverCommand(one) !== 
     await page.unrouteAll();
     await admin.client.auth.userDelete(app.name);
     await see(page, "The cluster refuses the user of the console");
-    await see(card(page, "Keys"), "etcdserver:");
-    expect(await page.locator("main").innerText()).not.toMatch(/store is empty|No member|may read only/);
+    const text = () => page.locator("main").innerText();
+    await expect.poll(text, { timeout: 30_000 }).not.toMatch(/store is empty|No member|may read only/);
     await inspect(page, `${program}-rights-deleted`);
+    for (const screen of ["#keys?key=app/config", "#leases", "#space", "#clients", "#members", "#quorum"]) {
+      await page.evaluate(`location.hash = "${screen}"`);
+      await page.locator(`nav [aria-current][href="${screen.split("?")[0]}"]`).waitFor();
+      await expect.poll(text, { timeout: 30_000 }).not.toContain("Loading");
+      await inspect(page, `${program}-rights-deleted-${screen.split(/[#?]/)[1]}`);
+      expect((await text()).match(/.*password.*/g)).toEqual([expect.stringContaining("may have been deleted")]);
+    }
+  });
+
+  test("an undo skips the key that shares its lease with a hidden key, restores the others, and ends its offer", {
+    timeout: 180_000,
+  }, async () => {
+    const { cluster, etcd } = await startCluster({ program, members: 1, flags: [cheapHashes] });
+    const [own, shared] = await Promise.all([1, 2].map(async () => (await etcd.client.leaseGrant(600)).id));
+    for (const [key, lease] of Object.entries({
+      "app/own": own,
+      "app/plain": 0n,
+      "app/shared": shared,
+      secret: shared,
+    }))
+      await etcd.client.put({ key: Buffer.from(key), lease });
+    await addUsers(etcd.client);
+    const { url } = await startConsole(cluster, "--allow-changes", `--user=${app.name}:${app.password}`);
+    const page = await open(`${url}#keys?folder=app/`);
+    await press(page, "Delete all…");
+    await apply(page);
+    await press(page, "Undo…");
+    // Debian's etcd 3.4 does not check the leases of a transaction.
+    const isChecked = program !== "etcd-3.4";
+    if (isChecked) {
+      await press(page, "Apply");
+      await see(page, /skipped 1 key.*"app\/shared": its lease \w+ has a key that this user may not write/s);
+      await inspect(page, `${program}-rights-undo`);
+      await press(page, "Close");
+    } else await apply(page);
+    await card(page, "Undo").waitFor({ state: "detached" });
+    await expect
+      .poll(() => card(page, "Keys").getByRole("listitem").allTextContents(), { timeout: 30_000 })
+      .toEqual(["own", "plain", ...(isChecked ? [] : ["shared"])]);
   });
 });

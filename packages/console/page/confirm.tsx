@@ -5,7 +5,6 @@ import type { ClusterChange } from "../src/messages.ts";
 import { escaped } from "./bytes.ts";
 import { ValueDiff } from "./difference.tsx";
 import { CommandBox, Loaded, StepList } from "./parts.tsx";
-import type { Route } from "./route.ts";
 import { ask, LostResponseError, NewerWritesError, usePolled } from "./server.ts";
 import { brokenJsonFault } from "./value-forms.ts";
 
@@ -24,14 +23,15 @@ export const Propose: Context<Opener> = createContext<Opener>(() => undefined);
 export function Confirm({
   request,
   allowsChanges,
-  route,
-  onApplied,
+  moves,
+  onEnded,
   onClose,
 }: {
   request: PendingChange;
   allowsChanges: boolean;
-  route: Route;
-  onApplied: () => void;
+  /** From `useRoute`. */
+  moves: number;
+  onEnded: (isApplied: boolean) => void;
   onClose: () => void;
 }): JSX.Element {
   const { change, onDone, before = "" } = request;
@@ -40,10 +40,10 @@ export function Confirm({
   const [run, setRun] = useState<"waiting" | "running" | Error>("waiting");
   useEffect(() => dialog.current?.showModal(), []);
   // Back leaves the screen that the dialog belongs to. A running change keeps its dialog, which will show its outcome.
-  const openedAt = useRef(route);
+  const openedAt = useRef(moves);
   useEffect(() => {
-    if (route !== openedAt.current && run !== "running") dialog.current?.close();
-  }, [route]);
+    if (moves !== openedAt.current && run !== "running") dialog.current?.close();
+  }, [moves]);
   const isUnknown = run instanceof LostResponseError;
   // A save compares first, and succeeds if the key has the value already.
   const mayRepeat = isUnknown && change.kind === "save";
@@ -57,11 +57,14 @@ export function Confirm({
     setRun("running");
     ask("change", { change: wanted, basis: preview.value?.basis ?? "" }).then(
       () => {
-        onApplied();
+        onEnded(true);
         onDone?.();
         dialog.current?.close();
       },
-      (error: unknown) => setRun(error as Error),
+      (error: unknown) => {
+        onEnded(false);
+        setRun(error as Error);
+      },
     );
   };
   return (
@@ -75,9 +78,9 @@ export function Confirm({
         {preview.value?.title ?? (preview.error === undefined ? "Checking the change" : "This change is not possible")}
       </h2>
       <Loaded from={preview}>
-        {({ effects, steps, difference, command }) => (
+        {({ effects, steps, hasZones = false, difference, command }) => (
           <>
-            {steps !== undefined && <StepList steps={steps} />}
+            {steps !== undefined && <StepList steps={steps} hasZones={hasZones} />}
             {jsonFault !== undefined && (
               <p class="problem warn" role="alert">
                 The stored value is valid JSON, but the new one is not. Programs that read it may fail.

@@ -3,6 +3,7 @@ import { halvesOf, quorumOf } from "@quorate/api";
 import { groupsOf } from "@quorate/doctor/finding";
 import type { JSX, SVGAttributes } from "preact";
 import type { MemberRow } from "../src/messages.ts";
+import { isSlow, isWorking, signOf, stateText } from "./member-state.ts";
 
 const memberRadius = 104;
 const zoneRadius = 168;
@@ -15,24 +16,6 @@ const pointAt = (turn: number, radius: number): [x: number, y: number] => [
 /** Names often differ only at their end. */
 const short = (text: string, length: number): string =>
   text.length > length ? `${text.slice(0, length - 5)}…${text.slice(-4)}` : text;
-
-const signs: Readonly<Record<string, string>> = {
-  healthy: "✓",
-  "catching-up": "↻",
-  unstarted: "…",
-  fenced: "⊘",
-  "crash-looping": "↯",
-};
-
-export const isWorking = ({ state }: MemberRow): boolean => state === "healthy";
-
-/** Such a member counts for the quorum, but should not lead. */
-export const isSlow = (member: MemberRow): boolean => isWorking(member) && member.fault !== "";
-
-/** The sign of a member's state, so that no colour is needed to read it. */
-export const signOf = (member: MemberRow): string => (isSlow(member) ? "!" : (signs[member.state] ?? "✕"));
-
-export const stateText = (member: MemberRow): string => (isSlow(member) ? "slow" : member.state);
 
 function lookOf(member: MemberRow): string {
   if (isSlow(member) || member.state === "catching-up" || member.state === "unstarted") return "coming";

@@ -1,7 +1,7 @@
 /** The keys as a tree by slashes, one folder and one page at a time. */
 import { counted } from "@quorate/doctor/finding";
 import type { JSX } from "preact";
-import { useContext, useEffect, useState } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { encodeText, escaped, fromBase64, joinBase64, shown, textOf, toBase64 } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { Card, Loaded, DataTable, Problem } from "./parts.tsx";
@@ -48,13 +48,23 @@ function Children({ route, listed, round, onDenied }: FolderProps & { listed: Ke
   const inside = (key: string): string => toBase64(fromBase64(key).subarray(fromBase64(prefix).length));
   const rights = page.value?.rights;
   useEffect(() => onDenied(rights !== undefined), [rights]);
+  // A search may end with an empty page. Any other empty page has lost its keys, and gives way to the previous one.
+  const filled = useRef<string>(undefined);
+  const { value, error } = page;
+  if (value !== undefined && value.children.length > 0) filled.current = `${start} ${filter}`;
+  const isEmpty = value?.children.length === 0 && value.next === undefined && (rights ?? error) === undefined;
+  const isGone =
+    isEmpty && start !== undefined && listed === route && (filter === "" || filled.current === `${start} ${filter}`);
+  useEffect(() => {
+    if (isGone) replaceRoute(keysHref({ ...route, starts: starts.slice(0, -1) }));
+  }, [isGone, start]);
   // After a denial, the last rights no longer hold.
   if (rights !== undefined && page.error instanceof UserRefusedError) return <Problem error={page.error} />;
   if (rights !== undefined) return <Loaded from={page}>{() => <ReadableKeys {...rights} />}</Loaded>;
   // After a search, the names stay whole.
   const skipped = fromBase64(prefix).lastIndexOf(0x2f) + 1;
   return (
-    <Loaded from={page}>
+    <Loaded from={isGone ? {} : page}>
       {({ children, next, survivor }) => (
         <>
           {survivor !== undefined && (
@@ -153,16 +163,7 @@ function Live({ prefix }: { prefix: string }): JSX.Element {
   );
 }
 
-/** @param applied changes after each change of this page. */
-export function KeysScreen({
-  route,
-  hasQuorum,
-  applied,
-}: {
-  route: KeysRoute;
-  hasQuorum: boolean;
-  applied: number;
-}): JSX.Element {
+export function KeysScreen({ route, hasQuorum }: { route: KeysRoute; hasQuorum: boolean }): JSX.Element {
   const propose = useContext(Propose);
   const { folder: prefix, key: selected, filter } = route;
   const start = typedStartOf(prefix);
@@ -180,11 +181,13 @@ export function KeysScreen({
     event.preventDefault();
     navigate(keysHref(inFolder(route, typedKey)));
   };
-  // It deletes the whole folder, also the keys that a filter hides.
   const remove = prefix !== "" && !isDenied && (
     <button
       type="button"
       disabled={filter !== ""}
+      title={
+        filter === "" ? undefined : "This would also delete the keys that the filter hides. Clear the filter first."
+      }
       onClick={() => propose({ kind: "delete", key: prefix, isPrefix: true })}
     >
       Delete all…
@@ -217,11 +220,11 @@ export function KeysScreen({
             </a>
           ))}
         </nav>
-        <Folder key={prefix} route={route} round={`${round} ${applied} ${hasQuorum}`} onDenied={setDenied} />
+        <Folder key={prefix} route={route} round={`${round} ${hasQuorum}`} onDenied={setDenied} />
       </Card>
       <div class={selected === undefined ? "stack" : "stack opened"}>
         {selected !== undefined && (
-          <Value key={selected} name={selected} route={route} hasQuorum={hasQuorum} onChanged={refresh} />
+          <Value key={selected} name={selected} route={route} hasQuorum={hasQuorum} onReload={refresh} />
         )}
         {hasQuorum && !isDenied && <Live prefix={prefix} />}
       </div>

@@ -3,14 +3,16 @@ import "uplot/dist/uPlot.min.css";
 import "./style.css";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { refusedUserText } from "../src/messages.ts";
 import { ClientsScreen } from "./clients.tsx";
 import { Confirm, Propose, type PendingChange } from "./confirm.tsx";
 import { KeysScreen } from "./keys.tsx";
 import { LeasesScreen } from "./leases.tsx";
 import { MembersScreen } from "./members.tsx";
+import { ToldRefusal } from "./parts.tsx";
 import { Findings, QuorumScreen } from "./quorum.tsx";
 import { useRoute } from "./route.ts";
-import { OfflineError, UnavailableError, usePolled, UserRefusedError } from "./server.ts";
+import { OfflineError, SentChanges, UnavailableError, usePolled, UserRefusedError } from "./server.ts";
 import { SpaceScreen } from "./space.tsx";
 import { UndoOffer } from "./undo.tsx";
 
@@ -39,11 +41,7 @@ function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): J
       <div>
         <h1>{failureHeadline(error)}</h1>
         <p class="lines">{error.message}</p>
-        {error instanceof UserRefusedError && (
-          <p>
-            The user may have been deleted, or its password changed. Start the console again with valid credentials.
-          </p>
-        )}
+        {error instanceof UserRefusedError && error.message !== refusedUserText && <p>{refusedUserText}</p>}
         <p class="quiet">The page keeps trying.{hasOld && " What it shows below is the last known state."}</p>
       </div>
     </section>
@@ -51,10 +49,10 @@ function LostConnection({ error, hasOld }: { error: Error; hasOld: boolean }): J
 }
 
 function App(): JSX.Element {
-  const route = useRoute();
+  const [route, moves] = useRoute();
   const screen = Object.hasOwn(screens, route.screen) ? (route.screen as Screen) : "quorum";
   const [request, setRequest] = useState<PendingChange>();
-  const [applied, setApplied] = useState(0);
+  const [sent, setSent] = useState(0);
   // A deletion can end after Back has shown another screen, which then offers the undo too.
   const [hasDeletedHere, setDeletedHere] = useState(false);
   useEffect(() => setDeletedHere(false), [route.screen]);
@@ -62,14 +60,14 @@ function App(): JSX.Element {
   const [isChanging, setChanging] = useState(false);
   const { value: state, error } = usePolled("state", {}, isChanging ? 150 : 1000, Number(request === undefined));
   useEffect(() => setChanging(state?.operation !== undefined), [state]);
-  const health = usePolled("health", {}, 1600, applied);
+  const health = usePolled("health", {}, 1600, sent);
   const content =
     state &&
     {
       quorum: () => <QuorumScreen state={state} health={health} isStale={error !== undefined} />,
       members: () => <MembersScreen state={state} />,
-      keys: () => <KeysScreen route={route} hasQuorum={state.hasQuorum} applied={applied} />,
-      leases: () => <LeasesScreen only={route.lease} />,
+      keys: () => <KeysScreen route={route} hasQuorum={state.hasQuorum} />,
+      leases: () => <LeasesScreen route={route} />,
       space: () => <SpaceScreen health={health} />,
       clients: () => <ClientsScreen />,
     }[screen]();
@@ -107,17 +105,21 @@ function App(): JSX.Element {
         {error !== undefined && !(error instanceof UserRefusedError) && state === undefined && (
           <Findings health={health} />
         )}
-        {(screen === "keys" || hasDeletedHere) && <UndoOffer applied={applied} />}
-        <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
+        <SentChanges.Provider value={sent}>
+          {(screen === "keys" || hasDeletedHere) && <UndoOffer />}
+          <ToldRefusal.Provider value={error instanceof UserRefusedError ? error : undefined}>
+            <div class={error === undefined ? "stack" : "stack stale"}>{content}</div>
+          </ToldRefusal.Provider>
+        </SentChanges.Provider>
       </main>
       {request !== undefined && (
         <Confirm
           request={request}
           allowsChanges={state?.allowsChanges === true}
-          route={route}
-          onApplied={() => {
-            setApplied(applied + 1);
-            setDeletedHere(request.change.kind === "delete");
+          moves={moves}
+          onEnded={(isApplied) => {
+            setSent((old) => old + 1);
+            if (isApplied) setDeletedHere(request.change.kind === "delete");
           }}
           onClose={() => setRequest(undefined)}
         />

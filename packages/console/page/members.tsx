@@ -14,7 +14,7 @@ import { useContext, useState } from "preact/hooks";
 import type { ClusterState, OperationRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
 import { Figure } from "./figure.tsx";
-import { Card, CommandBox, Loaded, StepList, DataTable } from "./parts.tsx";
+import { Card, CommandBox, hasAnyZone, Loaded, StepList, DataTable } from "./parts.tsx";
 import { usePolled } from "./server.ts";
 
 const modes = ["Replace", "Add", "Remove"] as const;
@@ -109,17 +109,18 @@ function Progress({ operation, state }: { operation: OperationRow; state: Cluste
     <Card
       title="Running change"
       actions={
-        canCancel && (
-          <button type="button" onClick={() => propose({ kind: "cancel" })}>
+        <>
+          {!canCancel && <span class="quiet">This step cannot be undone.</span>}
+          <button type="button" disabled={!canCancel} onClick={() => propose({ kind: "cancel" })}>
             Cancel the change
           </button>
-        )
+        </>
       }
     >
       <p>
         <code>{edits}</code>
       </p>
-      <StepList steps={steps} done={stepsDone} />
+      <StepList steps={steps} hasZones={hasAnyZone([...state.members, ...operation.additions])} done={stepsDone} />
       {waitingFor !== "" && <p role="status">Waiting: {waitingFor}</p>}
       {catchUps.map((catchUp) => (
         <CatchUpBar {...catchUp} />

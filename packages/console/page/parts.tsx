@@ -1,11 +1,15 @@
 /** Small parts that several screens use. */
 import { counted } from "@quorate/doctor/finding";
-import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import type { CanLose, StepRow } from "../src/messages.ts";
+import { type ComponentChildren, type Context, createContext, type JSX } from "preact";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
+import type { CanLose, PageNumbers, StepRow } from "../src/messages.ts";
+import { leasesHref } from "./route.ts";
 import { OfflineError, type Polled } from "./server.ts";
 
-export const toleranceCell = ({ members, zones }: CanLose, hasZones = true): string =>
+export const hasAnyZone = (members: readonly { readonly zone: string }[]): boolean =>
+  members.some(({ zone }) => zone !== "");
+
+export const toleranceCell = ({ members, zones }: CanLose, hasZones: boolean): string =>
   `${counted(members, "member")}${hasZones ? `, ${counted(zones, "zone")}` : ""}`;
 
 export function Card({
@@ -36,17 +40,29 @@ export function Card({
   );
 }
 
-export const LeaseLink = ({ id }: { id: string }): JSX.Element => <a href={`#leases?lease=${id}`}>{id}</a>;
+export const LeaseLink = ({ id, ...route }: { id: string; pages?: PageNumbers }): JSX.Element => (
+  <a href={leasesHref({ ...route, lease: id })}>{id}</a>
+);
+
+/** The refusal of the user that the top of the page tells. The cards do not repeat it. */
+export const ToldRefusal: Context<Error | undefined> = createContext<Error | undefined>(undefined);
 
 export function Problem({ error }: { error: Error | undefined }): JSX.Element | null {
+  const told = useContext(ToldRefusal);
   // The top of the page tells that it is offline.
-  if (error === undefined || error instanceof OfflineError) return null;
+  if (error === undefined || error instanceof OfflineError || error.message === told?.message) return null;
   return (
     <p class="problem" role="alert">
       {error.message}
     </p>
   );
 }
+
+export const Loading = (): JSX.Element => (
+  <p class="quiet" role="status">
+    Loading…
+  </p>
+);
 
 /** Shows an answer, its error, or that it is awaited. */
 export function Loaded<Value>({
@@ -61,13 +77,7 @@ export function Loaded<Value>({
     <>
       <Problem error={error} />
       {error !== undefined && value !== undefined && <p class="quiet">This is the last known state.</p>}
-      {value === undefined
-        ? error === undefined && (
-            <p class="quiet" role="status">
-              Loading…
-            </p>
-          )
-        : children(value)}
+      {value === undefined ? error === undefined && <Loading /> : children(value)}
     </>
   );
 }
@@ -111,7 +121,15 @@ export function DataTable({
 }
 
 /** @param done undefined for a plan that has not begun. */
-export function StepList({ steps, done }: { steps: readonly StepRow[]; done?: number }): JSX.Element {
+export function StepList({
+  steps,
+  hasZones,
+  done,
+}: {
+  steps: readonly StepRow[];
+  hasZones: boolean;
+  done?: number;
+}): JSX.Element {
   const stateOf = (at: number): string =>
     done === undefined ? "" : at < done ? "✓ done" : at === done ? "▶ now" : "later";
   return (
@@ -126,7 +144,7 @@ export function StepList({ steps, done }: { steps: readonly StepRow[]; done?: nu
               .map((half) => half.join(", "))
               .join(" and ")}
           </td>
-          <td class={canLose.members === 0 ? "tight warn" : "tight"}>{toleranceCell(canLose)}</td>
+          <td class={canLose.members === 0 ? "tight warn" : "tight"}>{toleranceCell(canLose, hasZones)}</td>
           <td>{isReversible === undefined ? "" : isReversible ? "yes" : "no"}</td>
         </tr>
       ))}

@@ -5,11 +5,10 @@ import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { ClusterState, Downtime, Health, MemberRow } from "../src/messages.ts";
 import { Propose } from "./confirm.tsx";
-import { Figure, isSlow, isWorking, signOf, stateText } from "./figure.tsx";
-import { Card, CommandBox, DataTable, Loaded, toleranceCell } from "./parts.tsx";
+import { Figure } from "./figure.tsx";
+import { isSlow, isWorking, leadObstacleOf, signOf, stateText } from "./member-state.ts";
+import { Card, CommandBox, DataTable, hasAnyZone, Loaded, toleranceCell } from "./parts.tsx";
 import type { Polled } from "./server.ts";
-
-const hasZones = ({ members }: ClusterState): boolean => members.some(({ zone }) => zone !== "");
 
 const marks = { good: "✓", warn: "!", bad: "✕", unknown: "…" };
 
@@ -47,7 +46,7 @@ function Verdict({ state, health }: { state: ClusterState; health: Health | unde
         <h1>{headline}</h1>
         <p class="lead">
           {state.writeStall ||
-            (state.hasQuorum ? `Can lose ${toleranceCell(canLose, hasZones(state))}` : state.quorumDoubt || count)}
+            (state.hasQuorum ? `Can lose ${toleranceCell(canLose, hasAnyZone(members))}` : state.quorumDoubt || count)}
         </p>
         {health?.alarms.map((alarm) => (
           <p>
@@ -81,9 +80,10 @@ function WhatIf({ state }: { state: ClusterState }): JSX.Element {
   const sets = halvesOf(state.members).map((half) =>
     half.map((member) => ({ ...member, isHealthy: isWorking(member) && !clicked.has(member.id) })),
   );
+  const hasZones = hasAnyZone(state.members);
   const result =
     state.hasQuorum && hasQuorum(sets)
-      ? `would still write, and could lose ${toleranceCell(toleranceOf(sets), hasZones(state))} more`
+      ? `would still write, and could lose ${toleranceCell(toleranceOf(sets), hasZones)} more`
       : "would not write";
   return (
     <Card
@@ -98,7 +98,7 @@ function WhatIf({ state }: { state: ClusterState }): JSX.Element {
     >
       <p class={gone.length === 0 ? "what-if quiet" : "what-if"} role="status">
         {gone.length === 0
-          ? "Click a member or a zone to see what its failure would do. This changes nothing."
+          ? `Click a member${hasZones ? " or a zone" : ""} to see what its failure would do. This changes nothing.`
           : `Without ${gone.map(({ label }) => label).join(", ")}, the cluster ${result}.`}
       </p>
       <Figure members={state.members} hasQuorum={state.hasQuorum} away={clicked} onToggle={toggle} />
@@ -112,11 +112,13 @@ function downText({ sinceMs, isExact }: Downtime): string {
   return `down since ${day}${since.toLocaleTimeString([], { hourCycle: "h23" })}${isExact ? "" : " or earlier"}`;
 }
 
-function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }): JSX.Element {
+function MemberLine({ member, isQuorate }: { member: MemberRow; isQuorate: boolean }): JSX.Element {
   const { id, label, role, half, zone, state, reason, isLeader, lagEntries, clientUrls, peerUrls, version, down } =
     member;
   const entries = (state !== "unreachable" && lagEntries?.toLocaleString("en-US")) || "–";
   const propose = useContext(Propose);
+  const isFollower = role === "voter" && !isLeader;
+  const obstacle = leadObstacleOf(member, isQuorate);
   return (
     <>
       <tr>
@@ -133,10 +135,12 @@ function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }
         </td>
         <td class="tight">{role === "standby" ? lagText(member.lagMs) : entries}</td>
         <td class="end">
-          {canLead && role === "voter" && !isLeader && isWorking(member) && !isSlow(member) && (
+          {isFollower && (
             <button
               type="button"
               aria-label={`Make ${label} the leader`}
+              disabled={obstacle !== undefined}
+              title={obstacle && `${label} ${obstacle}.`}
               onClick={() => propose({ kind: "moveLeader", id })}
             >
               Make leader
@@ -151,7 +155,7 @@ function MemberLine({ member, canLead }: { member: MemberRow; canLead: boolean }
           ))}
           {version !== "" && <span>{version}</span>}
           {down !== undefined && <span class="bad">{downText(down)}</span>}
-          {isSlow(member) && <span class="warn">{member.fault}</span>}
+          {isSlow(member) && <span class="warn">{isFollower ? obstacle : member.fault}</span>}
           {state === "catching-up" && reason !== "" && <span>{reason}</span>}
         </td>
       </tr>
@@ -228,7 +232,7 @@ export function QuorumScreen({
           <Card title="Members">
             <DataTable columns={["Name", "Zone", "Role", "State", "Lag", ""]}>
               {state.members.map((member) => (
-                <MemberLine key={member.id} member={member} canLead={state.hasQuorum} />
+                <MemberLine key={member.id} member={member} isQuorate={state.hasQuorum} />
               ))}
             </DataTable>
           </Card>

@@ -1,5 +1,6 @@
-/** The fragment of the URL names the screen, the folder with its page and filter, and the key. So links, reloads and Back work. */
+/** The fragment of the URL names the screen, its open pages, the folder with its filter, and the key. So links, reloads and Back work. */
 import { useEffect, useState } from "preact/hooks";
+import type { PageNumbers } from "../src/messages.ts";
 import { encodeText, fromBase64, textOf, toBase64 } from "./bytes.ts";
 
 /** `folder`, `starts` and `key` are base64. */
@@ -13,10 +14,14 @@ export interface KeysRoute {
   readonly revision: number;
 }
 
-export interface Route extends KeysRoute {
-  readonly screen: string;
+export interface LeasesRoute {
   /** The one lease that its screen shows. */
   readonly lease: string | undefined;
+  readonly pages: PageNumbers;
+}
+
+export interface Route extends KeysRoute, LeasesRoute {
+  readonly screen: string;
 }
 
 /** Keys are bytes, and `encodeURIComponent` takes only text. */
@@ -41,15 +46,19 @@ function routeOf(hash: string): Route {
       ?.slice(name.length + 1);
   const key = percentDecoded(field("key") ?? "") || undefined;
   const folder = field("folder");
-  const revision = Number(field("revision"));
+  const positive = (name: string): number | undefined => {
+    const number = Number(field(name));
+    return Number.isSafeInteger(number) && number > 0 ? number : undefined;
+  };
   return {
     screen,
     lease: field("lease"),
+    pages: { leases: positive("page") ?? 1, locks: positive("lockPage") ?? 1 },
     key,
     folder: folder === undefined ? folderOf(key) : percentDecoded(folder),
     filter: textOf(fromBase64(percentDecoded(field("filter") ?? ""))) ?? "",
     starts: (field("pages") ?? "").split(",").filter(Boolean).map(percentDecoded),
-    revision: Number.isSafeInteger(revision) && revision > 0 ? revision : 0,
+    revision: positive("revision") ?? 0,
   };
 }
 
@@ -61,6 +70,9 @@ export const inFolder = (route: Pick<KeysRoute, "key" | "revision">, folder: str
   starts: [],
 });
 
+const hrefOf = (screen: string, fields: readonly string[]): string =>
+  fields.length === 0 ? `#${screen}` : `#${screen}?${fields.join("&")}`;
+
 export function keysHref({ folder, filter, starts, key, revision }: KeysRoute): string {
   const fields = [
     key === undefined ? [] : `key=${percentEncoded(key)}`,
@@ -69,7 +81,16 @@ export function keysHref({ folder, filter, starts, key, revision }: KeysRoute): 
     filter === "" ? [] : `filter=${percentEncoded(encodeText(filter))}`,
     starts.length === 0 ? [] : `pages=${starts.map(percentEncoded).join()}`,
   ].flat();
-  return fields.length === 0 ? "#keys" : `#keys?${fields.join("&")}`;
+  return hrefOf("keys", fields);
+}
+
+export function leasesHref({ lease, pages = { leases: 1, locks: 1 } }: Partial<LeasesRoute>): string {
+  const fields = [
+    lease === undefined ? [] : `lease=${lease}`,
+    pages.leases === 1 ? [] : `page=${pages.leases}`,
+    pages.locks === 1 ? [] : `lockPage=${pages.locks}`,
+  ].flat();
+  return hrefOf("leases", fields);
 }
 
 let hasDraft = false;
@@ -105,16 +126,17 @@ export function navigate(hash: string): void {
   location.hash = hash;
 }
 
-/** Changes the URL without a new entry in the history, so that Back does not take back single letters. */
+/** Changes the URL without a new entry in the history, so that Back skips single letters and pages that are gone. */
 export function replaceRoute(hash: string): void {
   shownHash = hash;
   history.replaceState(null, "", hash);
   dispatchEvent(new HashChangeEvent("hashchange"));
 }
 
-/** Only the root of the page calls this. */
-export function useRoute(): Route {
+/** Only the root of the page calls this. @returns also the number of the user's moves, without `replaceRoute`. */
+export function useRoute(): [route: Route, moves: number] {
   const [route, setRoute] = useState(() => routeOf(shownHash));
+  const [moves, setMoves] = useState(0);
   useEffect(() => {
     addEventListener("click", (event) => {
       const href = (event.target as Element).closest("a[href^='#']")?.getAttribute("href");
@@ -123,14 +145,15 @@ export function useRoute(): Route {
       event.preventDefault();
       navigate(href);
     });
-    const onHashChange = (): void => {
+    const onHashChange = (event?: Event): void => {
       // Back cannot be cancelled, so a refusal restores the URL.
       if (!mayShow(location.hash)) return history.pushState(null, "", shownHash);
       shownHash = location.hash;
       setRoute(routeOf(shownHash));
+      if (event?.isTrusted === true) setMoves((old) => old + 1);
     };
     addEventListener("hashchange", onHashChange);
     onHashChange();
   }, []);
-  return route;
+  return [route, moves];
 }

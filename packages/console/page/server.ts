@@ -1,5 +1,6 @@
 /** Asks the server of the console. */
-import { useEffect, useState } from "preact/hooks";
+import { type Context, createContext } from "preact";
+import { useContext, useEffect, useState } from "preact/hooks";
 import { type Api, deniedStatus, newerWritesStatus, unavailableStatus, unknownOutcomeStatus } from "../src/messages.ts";
 
 type RequestOf<Name extends keyof Api> = Parameters<Api[Name]>[0];
@@ -46,10 +47,15 @@ export async function ask<Name extends keyof Api>(name: Name, request: RequestOf
 export interface Polled<Value> {
   readonly value?: Value | undefined;
   readonly error?: Error | undefined;
+  /** `value` was requested before the last change of this page. */
+  readonly isOutdated?: boolean;
 }
 
+/** Counts the changes that this page has sent. A failed one counts too, because it may have written something. */
+export const SentChanges: Context<number> = createContext(0);
+
 /**
- * Asks now, and again after each pause while the page is visible.
+ * Asks now, again after each pause while the page is visible, and at once after each change of this page.
  *
  * @param pauseMs undefined asks only once.
  * @param round another value asks again.
@@ -61,7 +67,9 @@ export function usePolled<Name extends keyof Api>(
   round: number | string = 0,
 ): Polled<AnswerOf<Name>> {
   const key = JSON.stringify([name, request]);
-  const [last, setLast] = useState<Polled<AnswerOf<Name>> & { readonly key?: string }>({});
+  const sent = useContext(SentChanges);
+  const changes = pauseMs === undefined ? 0 : sent;
+  const [last, setLast] = useState<Polled<AnswerOf<Name>> & { readonly key?: string; readonly changes?: number }>({});
   useEffect(() => {
     let isOver = false;
     let timer: number | undefined;
@@ -71,10 +79,9 @@ export function usePolled<Name extends keyof Api>(
     const poll = (): void => {
       ask(name, request)
         .then(
-          (value) => isOver || setLast({ key, value }),
+          (value) => isOver || setLast({ key, changes, value }),
           (error: unknown) =>
-            isOver ||
-            setLast((old) => ({ key, value: old.key === key ? old.value : undefined, error: error as Error })),
+            isOver || setLast((old) => ({ ...(old.key === key ? old : { key, changes }), error: error as Error })),
         )
         .then(again, again);
     };
@@ -83,6 +90,7 @@ export function usePolled<Name extends keyof Api>(
       isOver = true;
       clearTimeout(timer);
     };
-  }, [key, pauseMs, round]);
-  return last.key === key ? last : {};
+  }, [key, pauseMs, round, changes]);
+  if (last.key !== key) return {};
+  return last.changes === changes ? last : { ...last, isOutdated: true };
 }

@@ -5,11 +5,10 @@ import { Propose } from "./confirm.tsx";
 import { Card, CommandBox } from "./parts.tsx";
 import { ask, usePolled } from "./server.ts";
 
-/** @param applied changes after each change of this page. */
-export function UndoOffer({ applied }: { applied: number }): JSX.Element | null {
+export function UndoOffer(): JSX.Element | null {
   const propose = useContext(Propose);
   const [dismissed, setDismissed] = useState(0);
-  const { value: offer } = usePolled("undoable", {}, 2000, `${applied} ${dismissed}`);
+  const { value: offer } = usePolled("undoable", {}, 2000, dismissed);
   if (offer === undefined || offer === null) return null;
   const refresh = (): void => setDismissed(dismissed + 1);
   const actions = (

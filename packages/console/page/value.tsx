@@ -5,7 +5,7 @@ import type { ValueVersion, VersionRow } from "../src/messages.ts";
 import { shown } from "./bytes.ts";
 import { Propose } from "./confirm.tsx";
 import { ValueDiff } from "./difference.tsx";
-import { Card, LeaseLink, Loaded } from "./parts.tsx";
+import { Card, LeaseLink, Loaded, Loading, Problem } from "./parts.tsx";
 import { keysHref, type KeysRoute, mayDiscardDraft, navigate, useDraftGuard } from "./route.ts";
 import { usePolled } from "./server.ts";
 import { editedValue, formsOf, isValidIn, type ValueForm } from "./value-forms.ts";
@@ -36,18 +36,19 @@ function Editor({
   name,
   latest,
   isOld,
+  isOutdated,
   toLoad,
   onLoaded,
   onSaved,
-  onDeleted,
 }: {
   name: string;
   latest: ValueVersion | null;
   isOld: boolean;
+  /** `latest` may lack the last change of this page. */
+  isOutdated: boolean;
   toLoad: VersionRow | undefined;
   onLoaded: () => void;
   onSaved: () => void;
-  onDeleted: () => void;
 }): JSX.Element {
   const propose = useContext(Propose);
   const [draft, setDraft] = useState<Draft>();
@@ -67,16 +68,28 @@ function Editor({
     fit();
     addEventListener("resize", fit);
     return () => removeEventListener("resize", fit);
-  }, [text]);
+  }, [text, isOutdated]);
   useEffect(() => {
-    if (toLoad === undefined || isOld) return;
+    if (toLoad === undefined || isOld || isOutdated) return;
     setDraft({ base: latest, loaded: toLoad });
     onLoaded();
     area.current?.focus();
-  }, [toLoad]);
+  }, [toLoad, isOutdated]);
+  const valueNow = (): string => (edited === undefined ? original : editedValue(form, edited, original));
+  // A save can succeed outside its dialog: its response is lost, or the user runs its command. That is no conflict.
+  const proposed = useRef<string>(undefined);
+  const hasConflict = found?.modRevision !== latest?.modRevision;
+  const isOwnSave = hasConflict && latest !== null && latest.value === proposed.current;
+  useLayoutEffect(() => {
+    if (!isOwnSave) return;
+    proposed.current = undefined;
+    setForm(form);
+    setDraft(valueNow() === latest.value ? undefined : { ...draft, base: latest });
+  }, [isOwnSave]);
   const isValid = edited === undefined || isValidIn(form, edited);
   const save = (): void => {
-    const value = edited === undefined ? original : editedValue(form, edited, original);
+    const value = valueNow();
+    proposed.current = value;
     propose(
       { kind: "save", key: name, value, modRevision: found?.modRevision ?? 0, lease: found?.lease },
       onSaved,
@@ -88,6 +101,8 @@ function Editor({
     setForm(form);
     setDraft({ ...draft, base: latest });
   };
+  // Typing would edit a value that this page has just replaced.
+  if (isOutdated && draft === undefined) return <Loading />;
   return (
     <>
       <div class="row">
@@ -131,7 +146,7 @@ function Editor({
           The editor has the value of revision {draft.loaded.revision}. It is not saved yet.
         </p>
       )}
-      {found?.modRevision !== latest?.modRevision && (
+      {hasConflict && (
         <>
           <p class="warn" role="status">
             This key was {latest === null ? "deleted" : "changed"} while you edited it. Keep your text to save it in
@@ -156,7 +171,7 @@ function Editor({
             Save…
           </button>
           {found !== null && (
-            <button type="button" onClick={() => propose({ kind: "delete", key: name, isPrefix: false }, onDeleted)}>
+            <button type="button" onClick={() => propose({ kind: "delete", key: name, isPrefix: false })}>
               Delete…
             </button>
           )}
@@ -175,12 +190,12 @@ export function Value({
   name,
   route,
   hasQuorum,
-  onChanged,
+  onReload,
 }: {
   name: string;
   route: KeysRoute;
   hasQuorum: boolean;
-  onChanged: () => void;
+  onReload: () => void;
 }): JSX.Element {
   const { revision } = route;
   const [round, setRound] = useState(0);
@@ -189,7 +204,7 @@ export function Value({
   const version = usePolled("key", { key: name, revision }, 10_000, `${round} ${modRevision}`);
   const reload = (): void => {
     setRound(round + 1);
-    onChanged();
+    onReload();
   };
   const [toLoad, setToLoad] = useState<VersionRow>();
   const load = (row: VersionRow): void => {
@@ -211,17 +226,18 @@ export function Value({
             <a href={keysHref({ ...route, revision: 0 })}>Open the current value</a>
           </p>
         )}
-        <Loaded from={version}>
+        <Problem error={version.isOutdated === true ? version.error : undefined} />
+        <Loaded from={version.isOutdated === true ? { value: version.value } : version}>
           {(one) => (
             <Editor
               key={`${revision} ${round}`}
               name={name}
               latest={one}
               isOld={revision > 0}
+              isOutdated={version.isOutdated === true}
               toLoad={toLoad}
               onLoaded={() => setToLoad(undefined)}
               onSaved={reload}
-              onDeleted={onChanged}
             />
           )}
         </Loaded>

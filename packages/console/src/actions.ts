@@ -14,12 +14,16 @@ export interface Tools {
   readonly at: <Result>(endpoint: string, use: (client: Client) => Promise<Result>) => Promise<Result>;
   readonly observe: () => Promise<Observation>;
   readonly operations: Operations;
+  /** Tells whether a member had a zone in the last status. */
+  readonly hasZones: () => boolean;
 }
 
 /** A change that was made, and can be taken back. */
 export interface DoneChange extends Omit<Undoable, "command"> {
   /** The endpoints in it change when members fail. */
   commandNow(): string;
+  /** Asks the cluster whether another client has taken the change back. */
+  isUndone(): Promise<boolean>;
 }
 
 export interface ConsoleAction {

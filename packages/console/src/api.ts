@@ -1,5 +1,4 @@
 /** Answers the page, with clients of one cluster. */
-import { isDeepStrictEqual } from "node:util";
 import {
   type ClusterStatusResponse,
   type MemberHealth,
@@ -20,7 +19,7 @@ import {
   type Top,
   usageOfCluster,
 } from "@quorate/doctor";
-import type { ConsoleAction, Actions, DoneChange, Tools } from "./actions.ts";
+import type { ConsoleAction, Actions, Tools } from "./actions.ts";
 import { clusterActions } from "./cluster-changes.ts";
 import { Downloads } from "./downloads.ts";
 import { downtimeOf } from "./downtime.ts";
@@ -32,8 +31,18 @@ import type { Api, ClusterChange, MemberRow } from "./messages.ts";
 import { Monitor } from "./monitor.ts";
 import { Operations } from "./operations.ts";
 import { toRights, UserRights } from "./rights.ts";
-import { bytesOf, counterOf, faultText, memberRow, parseIdField, toOperationRow, Refusal } from "./rows.ts";
+import {
+  bytesOf,
+  counterOf,
+  faultText,
+  memberRow,
+  parseIdField,
+  PartialRefusal,
+  toOperationRow,
+  Refusal,
+} from "./rows.ts";
 import { readFromSurvivor } from "./survivor.ts";
+import { UndoOffers } from "./undo-offer.ts";
 import { readKeyVersions } from "./versions.ts";
 
 /** The state must not wait long for the settings, which need a quorum. */
@@ -75,11 +84,7 @@ export function openBackend(
   const rights = new UserRights(client, user);
   const leases = new LeasePages(client, rights);
   const downloads = new Downloads();
-  /** The revisions of a deletion mean nothing in a cluster that was restored under another ID. */
-  let deletion: (DoneChange & { readonly clusterId: bigint | undefined }) | undefined;
-  const dismissUndo = (undo: ClusterChange): void => {
-    if (isDeepStrictEqual(undo, deletion?.undo)) deletion = undefined;
-  };
+  const offers = new UndoOffers(() => performance.now());
   /** From the last status. */
   let last = { atMs: 0, hasQuorum: true, rows: [] as readonly MemberRow[] };
   const feeds = new Feeds(client);
@@ -88,6 +93,7 @@ export function openBackend(
   const tools: Tools = {
     client,
     operations,
+    hasZones: () => last.rows.some(({ zone }) => zone !== ""),
     ctlAt,
     ctl: (...words) =>
       ctlAt((monitor.observation ? workingEndpoints(monitor.observation) : options.endpoints).join(), ...words),
@@ -192,9 +198,9 @@ export function openBackend(
     versions: ({ key, mayScan }) =>
       readKeyVersions(client, client.singleOptions, bytesOf(key), mayScan === true, caller.closing),
     changes: async ({ prefix }) => feeds.changesOf(bytesOf(prefix)),
-    leases: ({ offset, lockOffset = 0, id }) =>
+    leases: ({ pages, id }) =>
       leases.read(
-        { leases: counterOf(offset), locks: counterOf(lockOffset) },
+        { leases: counterOf(pages?.leases), locks: counterOf(pages?.locks) },
         id === undefined ? undefined : toLeaseId(parseIdField(id)),
       ),
     usage: () => (usage ??= usageOfCluster(client, { signal: caller.closing }).finally(() => (usage = undefined))),
@@ -206,18 +212,19 @@ export function openBackend(
     change: async ({ change, basis }) => {
       const done = await actionOf(change)
         .run(String(basis))
+        .catch((error: unknown) => {
+          if (error instanceof PartialRefusal) offers.dismiss(change);
+          throw error;
+        })
         // oxlint-disable-next-line typescript/no-floating-promises -- it never rejects, and the answer must not wait for it
         .finally(() => void monitor.expire());
-      dismissUndo(change);
-      if (done !== undefined) deletion = { ...done, clusterId: caller.clusterId };
+      offers.dismiss(change);
+      if (done !== undefined) offers.offer(done, caller.clusterId);
       return null;
     },
-    undoable: async () =>
-      deletion !== undefined && deletion.clusterId === caller.clusterId
-        ? { text: deletion.text, undo: deletion.undo, command: deletion.commandNow() }
-        : null,
+    undoable: async () => offers.current(caller.clusterId),
     dismissUndo: async ({ undo }) => {
-      dismissUndo(undo);
+      offers.dismiss(undo);
       return null;
     },
     download: async ({ id }) => downloads.outcomeOf(String(id)),

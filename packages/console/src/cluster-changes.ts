@@ -1,8 +1,17 @@
 /** The changes of members and of space that the page can ask for. */
-import { AlarmAction, AlarmType, canLoseText, editText, newMemberEdit, survivesLess } from "@quorate/api";
+import {
+  AlarmAction,
+  AlarmType,
+  canLoseText,
+  editText,
+  foreignZonesNote,
+  newMemberEdit,
+  type PlanStep,
+  survivesLess,
+} from "@quorate/api";
 import { hexId, toMemberId } from "@quorate/base";
 import type { Edit } from "@quorate/client";
-import { alarmsIn, type ObservedMember, sizeText } from "@quorate/doctor";
+import { alarmsIn, counted, type ObservedMember, sizeText } from "@quorate/doctor";
 import type { Actions, Tools } from "./actions.ts";
 import type { ClusterChange } from "./messages.ts";
 import { counterOf, parseIdField, Refusal, stepRow } from "./rows.ts";
@@ -66,12 +75,15 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
     };
   },
 
-  members: ({ client, ctl, operations }, change) => {
+  members: ({ client, ctl, operations, hasZones }, change) => {
     const edits = editsOf(change);
     return {
       preview: async () => {
         const { before, steps, after, missingGuarantees, configuration } = await client.membership.plan(edits);
         const isWeaker = survivesLess(after, before);
+        const showsZones = hasZones() || edits.some((edit) => "zone" in edit && edit.zone !== "");
+        const tolerance = (step: PlanStep | undefined): string =>
+          showsZones ? canLoseText(step) : counted(step?.canLose?.members ?? 0, "member");
         const flags = edits.map((edit) =>
           editText({ ...newMemberEdit(), ...edit, peerUrls: "peerUrls" in edit ? [...edit.peerUrls] : [] }),
         );
@@ -84,13 +96,14 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
                 : "Replace a member",
           effects: [
             ...(isWeaker
-              ? [`Afterwards the cluster survives less: ${canLoseText(after)}, instead of ${canLoseText(before)}.`]
+              ? [`Afterwards the cluster survives less: ${tolerance(after)}, instead of ${tolerance(before)}.`]
               : []),
             ...(change.add === undefined
               ? []
               : ["Start the new member next. Until it has caught up, nothing else changes."]),
-            ...missingGuarantees,
+            ...missingGuarantees.filter((text) => showsZones || text !== foreignZonesNote),
           ],
+          hasZones: showsZones,
           steps: [
             ...(before === undefined ? [] : [{ ...stepRow(before), description: "now", isReversible: undefined }]),
             ...steps.map(stepRow),
@@ -168,6 +181,7 @@ export const clusterActions: Omit<Actions, "save" | "delete" | "undo" | "revoke"
     },
     run: async (basis) => {
       const { alarms } = await client.alarm({ action: AlarmAction.GET });
+      if (alarms.length === 0) throw new Refusal("Nothing was disarmed, because no alarm is active any more.");
       if (alarms.some(({ alarm }) => alarm === AlarmType.CORRUPT) && !basis.includes("CORRUPT"))
         throw new Refusal("The alarm CORRUPT was raised after this dialog opened. Nothing was disarmed. Look again.");
       for (const alarm of alarms) await client.alarm({ ...alarm, action: AlarmAction.DEACTIVATE });

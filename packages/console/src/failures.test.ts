@@ -1,8 +1,8 @@
 import { KvError } from "@quorate/api";
 import { ClientError, Status } from "@quorate/client";
 import { expect, test } from "vitest";
-import { statusOf } from "./failures.ts";
-import { deniedStatus, unavailableStatus } from "./messages.ts";
+import { explainedFailure, statusOf } from "./failures.ts";
+import { deniedStatus, refusedUserText, unavailableStatus } from "./messages.ts";
 import { Refusal } from "./rows.ts";
 
 const unavailable = (text) => new ClientError(Status.unavailable, text, "");
@@ -19,4 +19,12 @@ test.each([
   ["a wrong request", new Refusal("The request is not JSON."), 400],
 ])("after %s, the page gets a status that names the cause", (_what, error, status) => {
   expect(statusOf(error, false)).toBe(status);
+});
+
+test.each([
+  ["authFailed", refusedUserText],
+  ["userNotFound", refusedUserText],
+  ["permissionDenied", "etcdserver: permission denied"],
+])("the console explains the refusal %s without a guess about the password", (code, text) => {
+  expect(explainedFailure(new KvError(code))).toContain(text);
 });

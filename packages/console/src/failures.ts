@@ -4,10 +4,19 @@ import { callFailureOf, errorText } from "@quorate/base";
 import { ClientError, isOutcomeUnknown, isTemporary, Status } from "@quorate/client";
 import { isDenial } from "@quorate/doctor";
 import { KeysError, StoppedError } from "@quorate/keys";
-import { deniedStatus, newerWritesStatus, unavailableStatus, unknownOutcomeStatus } from "./messages.ts";
+import {
+  deniedStatus,
+  newerWritesStatus,
+  refusedUserText,
+  unavailableStatus,
+  unknownOutcomeStatus,
+} from "./messages.ts";
 import { NewerWritesRefusal, Refusal } from "./rows.ts";
 
 export function explainedFailure(error: unknown): string {
+  // The usual text blames a wrong password, also for a user that was deleted while the console ran.
+  if (error instanceof KvError && (error.code === "authFailed" || error.code === "userNotFound"))
+    return refusedUserText;
   if (error instanceof KeysError) return [error.message, error.advice].join("\n");
   const explanation = error instanceof KvError || error instanceof ClientError ? error.explanation : undefined;
   return [errorText(error), explanation].filter((line) => line !== undefined).join("\n");

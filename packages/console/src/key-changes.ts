@@ -23,6 +23,7 @@ import {
   type RevertPlan,
   scanCostOf,
   rangeOfPrefix,
+  readKeys,
   shortKeyText as named,
   skipLine,
   type Skipped,
@@ -30,7 +31,8 @@ import {
 import type { Actions, Tools } from "./actions.ts";
 import { readLease, readLock } from "./leases.ts";
 import { type LeaseRow, rowsPerPage } from "./messages.ts";
-import { bytesOf, counterOf, NewerWritesRefusal, parseIdField, Refusal } from "./rows.ts";
+import { bytesOf, counterOf, NewerWritesRefusal, parseIdField, PartialRefusal, Refusal } from "./rows.ts";
+import { areKeysBack } from "./undo-offer.ts";
 
 const searchSilenceMs = 5000;
 
@@ -53,8 +55,8 @@ const undoCommand = (ctl: Tools["ctl"], key: Buffer, isPrefix: boolean, ...flags
     ? "# No command line can contain the zero byte of this key."
     : `${ctl("undo", ...flags, isPrefix ? "--prefix" : "--")} ${keyWord(key)}`;
 
-const skipsRefusal = (summary: string, skipped: readonly Skipped[]): Refusal =>
-  new Refusal([summary, ...skipped.slice(0, rowsPerPage).map(skipLine)].join("\n"));
+const skipsText = (summary: string, skipped: readonly Skipped[]): string =>
+  [summary, ...skipped.slice(0, rowsPerPage).map(skipLine)].join("\n");
 
 /** The keys of a lease, as far as a preview shows them. */
 const shownKeys = ({ keyCount, keys }: LeaseRow): string => `${keyCount} ${keys.join()}`;
@@ -100,9 +102,11 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
     const key = keyOf(change.key);
     const range = change.isPrefix ? rangeOfPrefix(key) : { key };
     const words = ["del", ...(change.isPrefix ? ["--prefix"] : []), "--"];
+    const absence = change.isPrefix ? `No key begins with ${named(key)}.` : `${named(key)} does not exist.`;
     return {
       preview: async () => {
         const { count, header } = await client.range({ ...range, countOnly: true });
+        if (count === 0) throw new Refusal(`There is nothing to delete. ${absence}`);
         return {
           title: `Delete ${counted(count, "key")}`,
           effects: [
@@ -130,11 +134,18 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
             `Another client has written ${change.isPrefix ? "keys there" : "this key"} since this dialog opened. Nothing was deleted. Look again, or delete anyway, which includes the new writes.`,
           );
         const deleted = responses[0]?.responseDeleteRange?.deleted ?? 0;
-        if (deleted === 0 || header === undefined) return undefined;
+        if (deleted === 0)
+          throw new Refusal(
+            `Nothing was deleted, because ${change.isPrefix ? "these keys have" : "this key has"} disappeared since this dialog opened.`,
+          );
+        if (header === undefined) return undefined;
+        const isAlive = async (id: bigint): Promise<boolean> => (await client.leaseTimeToLive(toLeaseId(id))).ttl >= 0;
         return {
           text: `Deleted ${change.isPrefix ? `${counted(deleted, "key")} with the prefix ` : ""}${named(key)}.`,
           undo: { kind: "undo", key: change.key, isPrefix: change.isPrefix, revision: header.revision - 1 },
           commandNow: () => undoCommand(ctl, key, change.isPrefix, `--revisions=${header.revision}`),
+          isUndone: () =>
+            areKeysBack(readKeys(client, range, header.revision - 1), readKeys(client, range, 0), isAlive),
         };
       },
     };
@@ -170,7 +181,7 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
             plan.skipped.length === 0
               ? "The keys are back already."
               : `It would skip ${counted(plan.skipped.length, "key")}:`;
-          throw skipsRefusal(`This undo would restore nothing. ${plan.doubt ?? why}`, plan.skipped);
+          throw new Refusal(skipsText(`This undo would restore nothing. ${plan.doubt ?? why}`, plan.skipped));
         }
         const lines = [...planLines(plan)];
         const more = lines.length > rowsPerPage ? [`and ${counted(lines.length - rowsPerPage, "more key")}`] : [];
@@ -192,13 +203,12 @@ export const keyActions: Pick<Actions, "save" | "delete" | "undo" | "revoke"> = 
         const plan = await planAt(counterOf(revision));
         const applied = await applyUndo(client, plan);
         if (applied.revisions.length === 0)
-          throw skipsRefusal("The undo has restored nothing.", [...plan.skipped, ...applied.skipped]);
+          throw new Refusal(skipsText("The undo has restored nothing.", [...plan.skipped, ...applied.skipped]));
         // The plan is that of the preview, unless a lease has ended since.
         const skipped = [...(plan.skipped.length > announced ? plan.skipped : []), ...applied.skipped];
         if (skipped.length > 0)
-          throw skipsRefusal(
-            `The undo has skipped ${counted(skipped.length, "key")}, and has finished the rest.`,
-            skipped,
+          throw new PartialRefusal(
+            skipsText(`The undo has skipped ${counted(skipped.length, "key")}, and has finished the rest.`, skipped),
           );
       },
     };

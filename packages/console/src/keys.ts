@@ -38,7 +38,9 @@ export async function keyPage(
       if (children.length === childrenMax) return { children, next: key.toBase64(), survivor };
       children.push({ key: key.toBase64(), isFolder });
     }
-    if (part.next !== undefined && (children.length === childrenMax || performance.now() >= endMs))
+    // The remaining keys may all belong to the last folder. So only one more child shows that a next page exists.
+    const isFull = children.length === childrenMax && filter !== "";
+    if (part.next !== undefined && (isFull || performance.now() >= endMs))
       return { children, next: part.next.toBase64(), survivor };
   }
   return { children, next: undefined, survivor };

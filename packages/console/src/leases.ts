@@ -7,7 +7,8 @@ import { rangeOfPrefix, readKeys } from "@quorate/keys";
 import { LeaseKeys } from "./lease-keys.ts";
 import { LeaseScan } from "./lease-scan.ts";
 import { LockSearch, sortedLockNames } from "./lock-search.ts";
-import { type LeasePage, type LeaseRow, type LockRow, rowsPerPage } from "./messages.ts";
+import { type LeasePage, type LeaseRow, type LockRow, type PageNumbers } from "./messages.ts";
+import { nearestPage } from "./paging.ts";
 import { isPermissionDenied, rightsFreshMs, toRights, type UserRanges, type UserRights } from "./rights.ts";
 
 const queueMax = 10;
@@ -19,6 +20,7 @@ const leaseRow = (id: LeaseId, { ttl, grantedTtl }: LeaseTimeToLiveResponse, key
   ttlSeconds: grantedTtl,
   keyCount: keys.count,
   keys: keys.first,
+  hasHiddenKeys: false,
 });
 
 /** @returns undefined if the lease has ended. */
@@ -65,15 +67,19 @@ interface Listing extends Pick<LeasePage, "searched" | "scan"> {
   readonly rowOf: (id: LeaseId) => Promise<LeaseRow | undefined>;
 }
 
-type Offsets = Readonly<Record<"leases" | "locks", number>>;
+/** What a denial has shown. Until `endMs`, no refused call is repeated. */
+interface ReadLimit extends UserRanges {
+  readonly endMs: number;
+  readonly withHiddenKeys: Set<LeaseId>;
+}
 
 export class LeasePages {
   readonly #client: Client;
   readonly #rights: UserRights;
   readonly #search: LockSearch;
   readonly #scan: LeaseScan;
-  /** Set after a denial. Until `endMs`, the pages come from the scan without another attempt. */
-  #limit: (UserRanges & { readonly endMs: number }) | undefined;
+  /** While it lasts, the pages come from the scan. */
+  #limit: ReadLimit | undefined;
 
   constructor(client: Client, rights: UserRights) {
     const nowMs = (): number => performance.now();
@@ -84,15 +90,16 @@ export class LeasePages {
   }
 
   /** @param only a lease to show in place of the page of leases. */
-  async read(offsets: Offsets, only?: LeaseId): Promise<LeasePage> {
+  async read(pages: PageNumbers, only?: LeaseId): Promise<LeasePage> {
     if (this.#limit === undefined || performance.now() >= this.#limit.endMs) {
       try {
-        return await this.#pageOf(await this.#listAll(), offsets, only);
+        return await this.#pageOf(await this.#listAll(), pages, only);
       } catch (error) {
-        this.#limit = { ...(await this.#rights.after(error)), endMs: performance.now() + rightsFreshMs };
+        const ranges = await this.#rights.after(error);
+        this.#limit = { ...ranges, endMs: performance.now() + rightsFreshMs, withHiddenKeys: new Set() };
       }
     }
-    return await this.#pageOf(await this.#listReadable(this.#limit), offsets, only);
+    return await this.#pageOf(await this.#listReadable(this.#limit), pages, only);
   }
 
   async #listAll(): Promise<Listing> {
@@ -105,7 +112,7 @@ export class LeasePages {
     for (const range of this.#limit?.ranges ?? []) yield* readKeys(this.#client, range, 0);
   }
 
-  async #listReadable(limit: UserRanges): Promise<Listing> {
+  async #listReadable(limit: ReadLimit): Promise<Listing> {
     const { leases, isComplete } = await this.#scan.step();
     return {
       ids: [...leases.keys()].sort(compareIds),
@@ -113,20 +120,29 @@ export class LeasePages {
       searched: leases.size,
       scan: { rights: toRights(limit), isComplete },
       rowOf: async (id) => {
+        if (!limit.withHiddenKeys.has(id)) {
+          try {
+            return (await readLease(this.#client, id))?.row;
+          } catch (error) {
+            if (!isPermissionDenied(error)) throw error;
+            limit.withHiddenKeys.add(id);
+          }
+        }
         const response = await this.#client.leaseTimeToLive(id, false);
-        return response.ttl < 0 ? undefined : leaseRow(id, response, leases.get(id) ?? new LeaseKeys(id));
+        if (response.ttl < 0) return undefined;
+        return { ...leaseRow(id, response, leases.get(id) ?? new LeaseKeys(id)), hasHiddenKeys: true };
       },
     };
   }
 
-  async #pageOf({ ids, names, rowOf, ...progress }: Listing, offsets: Offsets, only?: LeaseId): Promise<LeasePage> {
-    const pageOf = <Row>(rows: readonly Row[], offset: number): Row[] => rows.slice(offset, offset + rowsPerPage);
-    const leases = await Promise.all((only === undefined ? pageOf(ids, offsets.leases) : [only]).map(rowOf));
-    const locks = await Promise.all(
-      pageOf(names, offsets.locks).map((name) => readLock(this.#client, name).catch(skipDenied)),
-    );
+  async #pageOf({ ids, names, rowOf, ...progress }: Listing, pages: PageNumbers, only?: LeaseId): Promise<LeasePage> {
+    const ofLeases = nearestPage(ids, pages.leases);
+    const ofLocks = nearestPage(names, pages.locks);
+    const leases = await Promise.all((only === undefined ? ofLeases.rows : [only]).map(rowOf));
+    const locks = await Promise.all(ofLocks.rows.map((name) => readLock(this.#client, name).catch(skipDenied)));
     return {
       ...progress,
+      pages: { leases: ofLeases.page, locks: ofLocks.page },
       total: ids.length,
       leases: leases.flatMap((lease) => lease ?? []),
       lockTotal: names.length,

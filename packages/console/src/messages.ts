@@ -176,6 +176,8 @@ export interface LeaseRow {
   readonly keyCount: number;
   /** The first ones. */
   readonly keys: readonly string[];
+  /** It also has keys that the user may not read, and that `keyCount` leaves out. */
+  readonly hasHiddenKeys: boolean;
 }
 
 export interface LockRow {
@@ -189,7 +191,12 @@ export interface LockRow {
   readonly secondsLeft: number | undefined;
 }
 
+/** The open page of each list. They count from 1. */
+export type PageNumbers = Readonly<Record<"leases" | "locks", number>>;
+
 export interface LeasePage {
+  /** Lower than the requested ones if a list is too short for those. */
+  readonly pages: PageNumbers;
   readonly total: number;
   readonly leases: readonly LeaseRow[];
   /** The number of leases that the search for locks has read so far. */
@@ -232,6 +239,8 @@ export interface Preview {
   readonly title: string;
   readonly effects: readonly string[];
   readonly steps?: readonly StepRow[];
+  /** A member has a zone, before or after the steps. */
+  readonly hasZones?: boolean;
   /** One line for each of the first keys that change. */
   readonly difference?: readonly string[];
   /** The same change with `quoratectl`. */
@@ -267,18 +276,14 @@ export interface Api {
   versions(request: { readonly key: string; readonly mayScan?: boolean }): Promise<KeyVersions>;
   changes(request: { readonly prefix: string }): Promise<LiveChanges>;
   /** With `id`, only that lease is listed. */
-  leases(request: {
-    readonly offset: number;
-    readonly lockOffset?: number;
-    readonly id?: string | undefined;
-  }): Promise<LeasePage>;
+  leases(request: { readonly pages: PageNumbers; readonly id?: string | undefined }): Promise<LeasePage>;
   /** Reads a whole snapshot. Requests at the same time share it. */
   usage(request: object): Promise<Usage>;
   /** Samples all members for some seconds. Requests at the same time share the sample. */
   top(request: object): Promise<Top>;
   preview(request: { readonly change: ClusterChange }): Promise<Preview>;
   change(request: { readonly change: ClusterChange; readonly basis: string }): Promise<null>;
-  /** The last deletion, until it is undone or dismissed. It does not ask the cluster. */
+  /** The last deletion, until it is undone or dismissed. It does not wait for the cluster. */
   undoable(request: object): Promise<Undoable | null>;
   dismissUndo(request: Pick<Undoable, "undo">): Promise<null>;
   /** The end of `GET /backup?id=ID`, or null. `failure` is empty unless it has failed. */
@@ -296,5 +301,9 @@ export const unavailableStatus = 503;
 
 /** The HTTP status after a change that may or may not have happened. */
 export const unknownOutcomeStatus = 504;
+
+/** The cluster gives the same answer in both cases. */
+export const refusedUserText =
+  "The user of the console may have been deleted, or its password changed. Start the console again with valid credentials.";
 
 export const rowsPerPage = 50;

@@ -17,6 +17,9 @@ export class Refusal extends Error {}
 /** The user has not seen all that a deletion would delete, and may overrule this. */
 export class NewerWritesRefusal extends Refusal {}
 
+/** The change has ended, and has left out a part. Another attempt would not help. */
+export class PartialRefusal extends Refusal {}
+
 export function bytesOf(base64: unknown): Buffer {
   if (typeof base64 !== "string" || !/^[\w+/]*={0,2}$/.test(base64))
     throw new Refusal("a key or a value is not base64");
@@ -31,7 +34,7 @@ export function parseIdField(text: unknown): bigint {
 
 export function counterOf(value: unknown): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new Refusal("a revision or an offset is no integer");
+  throw new Refusal("a revision or a page is no integer");
 }
 
 export const labelOf = ({ name, id }: Pick<MemberHealth, "name" | "id">): string => name || hexId(id);

@@ -3,10 +3,10 @@ import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { isDenial } from "@quorate/doctor";
 import { script, style } from "../dist/console-page.js";
 import { type ConsoleBackend, openBackend, type Target } from "./api.ts";
 import { explainedFailure, statusOf } from "./failures.ts";
+import { isPermissionDenied } from "./rights.ts";
 import { Refusal } from "./rows.ts";
 
 /** The largest value in base64, and some more. */
@@ -107,7 +107,10 @@ export class ConsoleServer {
       downloads.end(id, "");
     } catch (error) {
       // The user has cancelled a download whose connection is closed.
-      downloads.end(id, closed.signal.aborted ? "" : isDenial(error) ? backupDenial : explainedFailure(error));
+      downloads.end(
+        id,
+        closed.signal.aborted ? "" : isPermissionDenied(error) ? backupDenial : explainedFailure(error),
+      );
       throw error;
     }
   }
