@@ -24,20 +24,28 @@ export async function encrypterOf(recipients: readonly string[]): Promise<Encryp
       "--encrypt-to mixes post-quantum keys and classic keys",
       "A classic key would undo the protection of the others. Give only keys of one kind.",
     );
+  // The secret keys of these stay in a hardware token, which only a plugin of age can use.
+  if (recipients.every((recipient) => /^age1tag(pq)?1/.test(recipient)))
+    throw new BackupError(
+      "--encrypt-to has only keys of hardware tokens, and no restore can decrypt with those",
+      "Add the public key of a file from `age-keygen`, and keep that file in a safe place.",
+    );
   return encrypter;
 }
 
-/** @param identities the text that age-keygen writes. @throws BackupError */
+/** @param identities the text that age-keygen writes. Lines of plugins are ignored. @throws BackupError */
 export async function decrypterOf(identities: string): Promise<Decrypter> {
   const decrypter = new (await import("../backup-libraries.ts")).Decrypter();
   const lines = identities.split(/[\r\n]/).map(cleanSetting);
-  const [first = "", ...more] = lines.filter((line) => line.startsWith("AGE-"));
+  const [first = "", ...more] = lines.filter((line) => line.startsWith("AGE-") && !line.startsWith("AGE-PLUGIN-"));
   try {
     for (const key of [first, ...more]) decrypter.addIdentity(key);
     return decrypter;
   } catch {
     throw new BackupError(
-      "the file of --identity has no valid secret key of age",
+      first === "" && lines.some((line) => line.startsWith("AGE-PLUGIN-"))
+        ? "the file of --identity has only keys of plugins, which this command cannot run"
+        : "the file of --identity has no valid secret key of age",
       "Name the file that age-keygen has written. It has a line that begins with AGE-SECRET-KEY-.",
     );
   }
