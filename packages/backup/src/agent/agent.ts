@@ -85,8 +85,11 @@ class Agent {
     const { client, target, signal, acceptedClusterId } = this.#context;
     // This can wait long for the cluster, and another agent may write meanwhile. So the listing comes after it.
     await readHead(client, signal);
+    // A mount would hide a new backup. The check comes first, so that no mount falls between it and the listing.
+    const unmounted = target.store.findUnmounted?.();
     const timelines = await target.timelines(outline);
     const newest = timelines.at(-1);
+    if (newest === undefined && unmounted !== undefined) throw unmounted;
     if (newest === undefined && this.#recording !== undefined)
       throw new BackupError(
         `${target.store.name} is empty now`,

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { createReadStream, existsSync, statSync } from "node:fs";
 import { mkdir, opendir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { DiskError } from "@quorate/base";
-import { syncName } from "@quorate/platform";
+import { syncName, unmountedVolumeOf } from "@quorate/platform";
 import { StoreError } from "../errors.ts";
 import type { Chunks, ObjectStore } from "./store.ts";
 
@@ -36,9 +36,12 @@ export async function publishFile<Result>(
 
 export class FolderStore implements ObjectStore {
   readonly name: string;
+  /** After a mount over the working directory, a relative path would still lead into the hidden one. */
+  readonly #path: string;
 
   constructor(folder: string) {
     this.name = folder;
+    this.#path = resolve(folder);
   }
 
   readonly #fail = (error: unknown): never => {
@@ -57,7 +60,7 @@ export class FolderStore implements ObjectStore {
   async *pages(folder: string): AsyncGenerator<string[], void> {
     const page: string[] = [];
     try {
-      for await (const { name } of await opendir(join(this.name, folder), { bufferSize: pageNames }))
+      for await (const { name } of await opendir(join(this.#path, folder), { bufferSize: pageNames }))
         if (page.push(name) === pageNames) yield page.splice(0);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") this.#fail(error);
@@ -67,31 +70,41 @@ export class FolderStore implements ObjectStore {
 
   async *read(path: string): AsyncGenerator<Uint8Array, void> {
     try {
-      yield* createReadStream(join(this.name, path), { highWaterMark: 1024 * 1024 });
+      yield* createReadStream(join(this.#path, path), { highWaterMark: 1024 * 1024 });
     } catch (error) {
       this.#fail(error);
     }
   }
 
   identityOf(folder: string): Promise<string> {
-    return stat(join(this.name, folder), { bigint: true }).then(
+    return stat(join(this.#path, folder), { bigint: true }).then(
       ({ dev, ino }) => `${dev} ${ino}`,
       () => "",
     );
   }
 
+  findUnmounted(): StoreError | undefined {
+    const volume = unmountedVolumeOf(this.#path);
+    if (volume === undefined) return undefined;
+    return new StoreError(
+      "away",
+      `the volume for ${this.name} is not mounted: line ${volume.lineNumber} of /etc/fstab is "${volume.entry}"`,
+      `Mount ${volume.mountPoint}. If that volume is gone for good, delete the line, and the agent begins a new backup.`,
+    );
+  }
+
   makeFolder(folder: string): Promise<void> {
-    return makeFolders(join(this.name, folder)).catch(this.#fail);
+    return makeFolders(join(this.#path, folder)).catch(this.#fail);
   }
 
   /** Creates no folder, so that it does not fill the mount point of a disk that is away. */
   write(path: string, content: Chunks): Promise<void> {
     const options = { flag: "wx", mode: 0o600, flush: true };
-    return publishFile(join(this.name, path), (part) => writeFile(part, content, options)).catch(this.#fail);
+    return publishFile(join(this.#path, path), (part) => writeFile(part, content, options)).catch(this.#fail);
   }
 
   async remove(path: string): Promise<void> {
-    await rm(join(this.name, path), { force: true }).catch(this.#fail);
-    if (path.includes("/")) await rmdir(join(this.name, dirname(path))).catch(() => undefined);
+    await rm(join(this.#path, path), { force: true }).catch(this.#fail);
+    if (path.includes("/")) await rmdir(join(this.#path, dirname(path))).catch(() => undefined);
   }
 }

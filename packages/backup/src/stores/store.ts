@@ -1,3 +1,5 @@
+import type { StoreError } from "../errors.ts";
+
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** Files in a folder or a bucket. Paths are relative, and "" is the top. Failures are `StoreError`s. */
@@ -9,6 +11,8 @@ export interface ObjectStore {
   read(path: string): AsyncIterable<Uint8Array>;
   /** Changes when a mount or a rename puts another folder in its place. Empty while it is missing. A bucket has none. */
   identityOf?(folder: string): Promise<string>;
+  /** Returns an error if the volume that should hold the files is not mounted. A bucket has none. */
+  findUnmounted?(): StoreError | undefined;
   /** Call it before the first `write` to a folder. */
   makeFolder(folder: string): Promise<void>;
   /** The file appears complete and durable, or not at all. */
