@@ -213,6 +213,10 @@ test.each([
   ["the interval", { nowMs: 105 }],
   ["in the future", { nowMs: -5000 }],
   ["users", { setup: "other" }],
+  ["a setting", { setup: "0123456789abcdef", settings: "fedcba00", base: { ...base, setup: "0123456789000000" } }],
+  ["no reason", { setup: "0123456789abcdef", settings: "fedcba00", base: { ...base, setup: "0123456789fedcba" } }],
+  // A member of etcd has answered, which tells no settings.
+  ["no reason", { setup: "0123456789abcdef", base: { ...base, setup: "0123456789fedcba" } }],
   ["lacks a segment", { base: undefined }],
   ["many events", { eventBytes: 2 ** 26 }],
   ["no reason", { eventBytes: 2 ** 26, base: { ...base, receivedBytes: 2 ** 30 } }],

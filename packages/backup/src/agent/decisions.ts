@@ -2,6 +2,7 @@
 import type { ClusterHead } from "@quorate/keys";
 import type { Likeness } from "../format/marks.ts";
 import { type Timeline, timelineName, type Segment, type SnapshotFacts, type Tail } from "../format/names.ts";
+import { haveSameUsers, withSettings } from "../format/setup.ts";
 import { spansOf } from "../restore/coverage.ts";
 import { skewMsMax } from "../times.ts";
 
@@ -60,6 +61,8 @@ export interface SnapshotNeeds {
   /** The newest snapshot. Undefined if the newest revision cannot be restored completely from it. */
   readonly base: BaseSnapshot | undefined;
   readonly setup: string;
+  /** As in `withSettings`. */
+  readonly settings: string | undefined;
   /** Shipped since `base`. */
   readonly eventBytes: number;
   readonly nowMs: number;
@@ -67,9 +70,11 @@ export interface SnapshotNeeds {
 }
 
 /** Returns why a snapshot is due, for the log. */
-export function snapshotReason({ base, setup, eventBytes, nowMs, intervalMs }: SnapshotNeeds): string | undefined {
+export function snapshotReason(needs: SnapshotNeeds): string | undefined {
+  const { base, setup, settings, eventBytes, nowMs, intervalMs } = needs;
   if (base === undefined) return "the target lacks a segment or the TTL of a lease";
-  if (setup !== base.setup) return "users, roles or public keys have changed";
+  if (!haveSameUsers(setup, base.setup)) return "users, roles or public keys have changed";
+  if (withSettings(base.setup, settings) !== base.setup) return "the last one may lack a setting of the cluster";
   // An export contains all these events, and must fit the quota.
   if (eventBytes >= Math.max(eventBytesMin, (base.receivedBytes ?? base.bytes) / 2)) return "many events were shipped";
   if (base.lastMs > nowMs + skewMsMax) return "the last one has a time in the future";

@@ -9,7 +9,7 @@ import { LeaseTimes } from "./lease-times.ts";
 import { revisionsAfter } from "./revisions.ts";
 import { Shipper } from "./shipper.ts";
 import { saveSnapshot } from "./snapshots.ts";
-import { readSetup, UserChecks } from "./user-checks.ts";
+import { readSettings, readSetup, UserChecks } from "./user-checks.ts";
 
 /** Where a recording begins. */
 export interface RecordingStart {
@@ -180,7 +180,8 @@ export class Recording {
       try {
         const { shippedBytes } = shipper;
         const { setup } = await readSetup(context, { signal });
-        const needs = { setup, eventBytes: shippedBytes - this.#bytesAtBase, intervalMs };
+        const settings = await readSettings(context, { signal });
+        const needs = { setup, settings, eventBytes: shippedBytes - this.#bytesAtBase, intervalMs };
         const { needsSnapshot } = this;
         const time = clock.read();
         const usable = needsSnapshot || context.metrics.snapshot_overdue > 0 ? undefined : this.#base;

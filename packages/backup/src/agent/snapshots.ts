@@ -2,12 +2,13 @@ import { checkedSnapshot } from "@quorate/client";
 import { writeCompacted } from "../format/compaction.ts";
 import { readDatabase, databaseTail, hashDatabase, withDatabase, writeDatabase } from "../format/database.ts";
 import type { SnapshotFacts } from "../format/names.ts";
+import { withSettings } from "../format/setup.ts";
 import { appendTrailer } from "../format/trailer.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { AgentContext } from "./context.ts";
 import type { BaseSnapshot } from "./decisions.ts";
 import { sampleOf, storeSample } from "./row-sample.ts";
-import { readSetup } from "./user-checks.ts";
+import { readSettings, readSetup } from "./user-checks.ts";
 
 export interface SnapshotDestination {
   readonly timeline: string;
@@ -27,7 +28,7 @@ export async function saveSnapshot(
   chooseDestination: (revision: number, path: string) => Promise<SnapshotDestination>,
 ): Promise<BaseSnapshot & Pick<SnapshotDestination, "timeline">> {
   const { client, target, signal, clock } = context;
-  const { setup } = await readSetup(context, { signal });
+  const setup = withSettings((await readSetup(context, { signal })).setup, await readSettings(context, { signal }));
   let lastMs = 0;
   let receivedBytes = 0;
   /** The last message is the SHA-256 of the others. */

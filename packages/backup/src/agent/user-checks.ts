@@ -1,7 +1,8 @@
 /** Events do not show changes of users. So the agent asks for their state after it has received a revision. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClientError, isTemporary, type RequestOptions, Status } from "@quorate/client";
-import { type AuthState, type Recorded, setupDigest, UsersState } from "../format/events.ts";
+import { type Recorded, UsersState } from "../format/events.ts";
+import { type AuthState, setupDigest } from "../format/setup.ts";
 import type { AgentContext } from "./context.ts";
 
 /** The writes of the last pause stay unchecked if the cluster is lost. But each question is a log entry in etcd. */
@@ -20,7 +21,7 @@ async function listUsers({ client: { auth } }: Source, options: RequestOptions):
   return all;
 }
 
-/** @returns as `setup` a digest of the things that only a new snapshot brings, and `users` of `Recorded`. */
+/** @returns as `setup` the setup without its settings, and `users` of `Recorded`. */
 export async function readSetup(
   source: Source,
   options: RequestOptions = {},
@@ -35,6 +36,13 @@ export async function readSetup(
     return { setup: digest(lists), users: lists.includes("root") ? digest(lists) : UsersState.off };
   }
 }
+
+/** Returns a checksum of the settings of the cluster. etcd has none, and a failure must not hold up a snapshot. */
+export const readSettings = ({ client, target }: Source, options: RequestOptions): Promise<string | undefined> =>
+  client.membership.getSettings(options).then(
+    (settings) => target.marks.ofSettings(settings),
+    () => undefined,
+  );
 
 export class UserChecks {
   readonly #read: () => Promise<string>;

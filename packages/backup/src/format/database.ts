@@ -17,9 +17,10 @@ import {
 import { NodeClock, NodeDisk } from "@quorate/platform";
 import type { Chunks } from "../stores/store.ts";
 import type { LongTask } from "../work.ts";
-import { type AuthState, type RowChange, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
+import { type RowChange, decodeChanges, encodeChanges, type Recorded } from "./events.ts";
 import { type Marks, plainMarks } from "./marks.ts";
 import { digestOf, noMark, type Tail } from "./names.ts";
+import type { AuthState } from "./setup.ts";
 
 /** The time to live of a lease that had ended before the agent could ask for it. */
 export const unknownLeaseSeconds = 60;

@@ -9,6 +9,7 @@
  */
 import { hexId, type LeaseId, toLeaseId } from "@quorate/base";
 import { digestOf, type SnapshotFacts } from "./names.ts";
+import { type AuthState, haveSameUsers, setupDigest } from "./setup.ts";
 
 export interface RowChange {
   readonly isDeletion: boolean;
@@ -18,26 +19,14 @@ export interface RowChange {
 /** The values of `users` that name no state of the users. */
 export const UsersState = { off: "off", unknown: "" } as const;
 
-export interface AuthState {
-  /** It rises with each change of users or roles, but not with `auth enable`. */
-  readonly authRevision: number;
-  readonly enabled: boolean;
-}
-
-/** Returns the `setup` of a snapshot. @param users the state of authentication, or the lists of etcd 3.4. */
-export function setupDigest(users: AuthState | unknown[], recipients: readonly string[]): string {
-  const facts = Array.isArray(users) ? users : `${users.enabled} ${users.authRevision}`;
-  return digestOf(JSON.stringify([facts, recipients.toSorted()]));
-}
-
 /**
  * Tells whether the users of a snapshot are right for a revision with these `users` of `Recorded`.
  *
  * @param auth from the content of the snapshot. Without it, the answer can be false although they are right.
  */
 export function fitsSnapshot(users: string, { setup }: SnapshotFacts, auth?: AuthState): boolean {
-  if (users === UsersState.off || users === setup) return true;
-  if (auth === undefined) return setup === setupDigest({ enabled: true, authRevision: Number(users) }, []);
+  if (users === UsersState.off || haveSameUsers(users, setup)) return true;
+  if (auth === undefined) return haveSameUsers(setup, setupDigest({ enabled: true, authRevision: Number(users) }, []));
   return auth.enabled && users === `${auth.authRevision}`;
 }
 

@@ -13,6 +13,7 @@
  * compare only the shape, so it takes two revisions for alike if they differ only in their keys and values.
  */
 import { createHmac } from "node:crypto";
+import type { Setting } from "@quorate/api";
 import { emptyBytes } from "@quorate/base";
 import { decodeKeyValue } from "@quorate/mvcc";
 import { decodeChanges, encodeChanges } from "./events.ts";
@@ -76,6 +77,11 @@ export class Marks {
     return this.#secret !== undefined && !hasOwnSecret && mark.startsWith(own.slice(0, digits.shape))
       ? "alike"
       : "different";
+  }
+
+  /** Returns a checksum in hexadecimal. */
+  ofSettings(settings: readonly Setting[]): string {
+    return this.#hmac("settings", Buffer.from(JSON.stringify(settings.map(({ name, value }) => [name, value]))));
   }
 
   /** Returns 16 bits of the shape, followed by 16 bits of the HMAC. Without a secret, it returns 16 bits of the digest. */

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { PermissionType } from "@quorate/api";
 import { compareBytes, equalBytes } from "@quorate/base";
 import { type PermissionRecord, PermittedKeys, type RoleRecord, type UserRecord } from "@quorate/state";
-import type { AuthState } from "../format/events.ts";
+import type { AuthState } from "../format/setup.ts";
 
 export interface StoredAccess extends AuthState {
   readonly users: readonly UserRecord[];

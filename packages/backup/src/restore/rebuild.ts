@@ -14,6 +14,7 @@ import {
   type SnapshotSegment,
   snapshotsOf,
 } from "../format/names.ts";
+import { haveSameUsers } from "../format/setup.ts";
 import { plainMarkOf } from "../format/trailer.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
@@ -109,7 +110,7 @@ async function replay(
 export function changesSetup({ segments }: Timeline, base: SnapshotSegment, revision: number): boolean {
   const later = snapshotsOf(segments).filter(({ last }) => last > base.last);
   const end = later.find(({ last }) => last >= revision)?.last ?? revision;
-  return later.some(({ last, setup }) => last <= end && setup !== base.setup);
+  return later.some(({ last, setup }) => last <= end && !haveSameUsers(setup, base.setup));
 }
 
 export const identityAdvice = "Name the file with the secret key that belongs to the agent's --encrypt-to.";

@@ -8,8 +8,9 @@
 import { mapAhead } from "@quorate/base";
 import { LockedSegmentError, SegmentError } from "../errors.ts";
 import { authStateOf } from "../format/database.ts";
-import { type AuthState, fitsSnapshot, UsersState } from "../format/events.ts";
+import { fitsSnapshot, UsersState } from "../format/events.ts";
 import { type EventsSegment, type SnapshotSegment, snapshotsOf, type Timeline } from "../format/names.ts";
+import type { AuthState } from "../format/setup.ts";
 import type { BackupTarget } from "../target.ts";
 import type { LongTask } from "../work.ts";
 import { eventsAfter, type RevisionSpan, spansOf } from "./coverage.ts";

@@ -19,6 +19,7 @@ import { LockedSegmentError, SegmentError, UnrestorableError, UsersChangedError 
 import { authStateOf, putAuthState, withDatabase } from "../format/database.ts";
 import { fitsSnapshot } from "../format/events.ts";
 import { type SnapshotSegment, snapshotsOf, type Timeline } from "../format/names.ts";
+import { haveSameUsers } from "../format/setup.ts";
 import type { BackupTarget } from "../target.ts";
 import { timeText } from "../times.ts";
 import type { LongTask } from "../work.ts";
@@ -146,7 +147,10 @@ export async function fitUsers(
   const answers = needsAnswers ? await answersAfter(target, timeline, newest.snapshot, work).catch(skipDamaged) : [];
   const runs = judgeRuns(answers ?? [], (users) => fitsSnapshot(users, newest.snapshot, newest.access));
   const warnings = needsCheck ? checkRevision(target, timeline, revision, newest.snapshot, runs) : [];
-  if (runs.some(({ verdict }) => verdict === "changed") || (fromBase.at(-1) ?? base).setup !== newest.snapshot.setup) {
+  if (
+    runs.some(({ verdict }) => verdict === "changed") ||
+    !haveSameUsers((fromBase.at(-1) ?? base).setup, newest.snapshot.setup)
+  ) {
     const since = timeText(newest.snapshot.lastMs);
     warnings.push(`no intact snapshot has the changes of users after ${since}. Repeat them before clients connect`);
   }

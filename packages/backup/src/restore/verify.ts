@@ -1,5 +1,5 @@
 /** Finds today what would fail on the day of a restore. */
-import { encodeKeyValue, KvError } from "@quorate/api";
+import { encodeKeyValue, KvError, type Setting } from "@quorate/api";
 import { checkDatabase } from "@quorate/backend";
 import { bytesOfText, callFailureOf, errorText, goQuoteBytes, textOfBytes } from "@quorate/base";
 import { type Client, ClientError, isTemporary, Status } from "@quorate/client";
@@ -8,8 +8,8 @@ import { NodeDisk } from "@quorate/platform";
 import { storedShortening } from "../agent/shortening.ts";
 import { SegmentError, UnrestorableError, UsersChangedError } from "../errors.ts";
 import { authStateOf, liveKeys, withDatabase } from "../format/database.ts";
-import type { AuthState } from "../format/events.ts";
 import { digestOf, hasNote, type Timeline, snapshotsOf } from "../format/names.ts";
+import type { AuthState } from "../format/setup.ts";
 import { withScratchFile } from "../scratch.ts";
 import type { BackupTarget } from "../target.ts";
 import { skewMsMax, timeText } from "../times.ts";
@@ -31,6 +31,8 @@ interface ClusterBaseline extends ClusterHead {
   readonly atMs: number;
   /** Or why it is unknown, as with etcd 3.4, and for a user who may not read it. */
   readonly auth: AuthState | string;
+  /** Empty if they are unknown, as with etcd. */
+  readonly settings: readonly Setting[];
 }
 
 /** One member may hang, or be cut off from a quorum. After a deadline, the client asks the next one. */
@@ -50,7 +52,8 @@ async function readGoal(client: Client, { signal }: LongTask): Promise<ClusterBa
   const atMs = Date.now();
   const head = await headOfAny(client, signal);
   const auth = await client.auth.status({ signal }).catch(errorText);
-  return { ...head, atMs, auth };
+  const settings = await client.membership.getSettings({ signal }).catch(() => []);
+  return { ...head, atMs, auth, settings };
 }
 
 /** A backup must be verifiable after the loss of its cluster. But a cluster that refuses the question or the credentials is running. */
@@ -103,13 +106,22 @@ async function compare(client: Client, revision: number, rows: Map<string, strin
 const isOlder = (a: AuthState, b: AuthState): boolean =>
   (a.authRevision - b.authRevision || Number(a.enabled) - Number(b.enabled)) < 0;
 
-const lacksUsers = failed(
-  "the backup lacks the latest change of users, roles or authentication. That needs a new snapshot, which the agent may " +
-    `still be taking. Repeat this command after it has logged "saved a snapshot". ${seeLog}`,
-);
+const lacksChangeOf = (what: string): Check =>
+  failed(
+    `the backup lacks the latest change of ${what}. That needs a new snapshot, which the agent may still be taking. ` +
+      `Repeat this command after it has logged "saved a snapshot". ${seeLog}`,
+  );
+const lacksUsers = lacksChangeOf("users, roles or authentication");
+const lacksSettings = lacksChangeOf("the settings of `cluster set`");
 
-/** Tells what keeps a member from serving the rebuilt database. */
-type Inspect = (path: string) => Promise<readonly Check[]>;
+/** A newer cluster may have settings that this release does not know. */
+const hasOtherValue = (stored: readonly Setting[], current: readonly Setting[]): boolean =>
+  stored.some(({ name, value }) => current.some((one) => one.name === name && one.value !== value));
+
+/** Tells what keeps a member from serving the rebuilt database, and which settings that member would have. */
+type Inspect = (
+  path: string,
+) => Promise<{ readonly obstacles: readonly Check[]; readonly settings: readonly Setting[] }>;
 
 interface VerifyContext {
   readonly inspect: Inspect | undefined;
@@ -130,10 +142,11 @@ async function checkState(
   const [problem] = checkDatabase(new NodeDisk(), path);
   if (problem !== undefined) return [failed(`the rebuilt database is damaged: ${problem.message}`)];
   const rows = await withDatabase(path, "read", (database) => liveKeys(database, [allKeys], digestOf));
+  const { obstacles = [], settings = [] } = (await inspect?.(path)) ?? {};
   const checks: Check[] = [
     { level: "ok", text: `rebuilt revision ${revision} of ${timeText(atMs)}; keys: ${rows.size}` },
     ...warnings.map(warned),
-    ...((await inspect?.(path)) ?? []),
+    ...obstacles,
   ];
   let lacksChange = false;
   try {
@@ -155,6 +168,7 @@ async function checkState(
   const comparison = await compare(client, revision, rows, work).catch((error: unknown) => notCompared(client, error));
   if (comparison.level === "error") return [...checks, comparison];
   if (lacksChange) return [...checks, comparison, lacksUsers];
+  if (hasOtherValue(settings, goal.settings)) return [...checks, comparison, lacksSettings];
   if (typeof goal.auth === "string")
     return [...checks, comparison, age, { level: "warning", text: `users and roles were not compared: ${goal.auth}` }];
   return [...checks, comparison, isOlder(await withDatabase(path, "read", authStateOf), goal.auth) ? lacksUsers : age];
@@ -204,7 +218,7 @@ export async function verifyTarget(
   let timelines = await waitForAgent(target, (newest) => "level" in goal || !isBehindCluster(newest, goal), work);
   // This comes first, because the cluster may soon compact the revision.
   let checks = await checkNewest(verifying, timelines);
-  if (checks.includes(lacksUsers)) {
+  if (checks.includes(lacksUsers) || checks.includes(lacksSettings)) {
     const setupOf = ({ segments }: Timeline): string | undefined => snapshotsOf(segments).at(-1)?.setup;
     const old = setupOf(chooseTimeline(timelines, {}));
     const status = await client.status({ signal: work.signal }).catch(() => undefined);

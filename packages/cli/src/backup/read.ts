@@ -83,9 +83,9 @@ export async function verifyBackupTarget(c: ContextWith<typeof identityOption>):
   const [name = ""] = expectArguments(c.args, "a target");
   const form = writeOutOf(c, "json");
   const client = await c.statusClient();
-  const { contentObstacles } = await import("../utl/restorable.ts");
+  const { inspectContent } = await import("../utl/restorable.ts");
   const checks = await withTarget(c, name, (target, work) =>
-    verifyTarget(target, client, work, (path) => contentObstacles(new NodeDisk(), path)),
+    verifyTarget(target, client, work, (path) => inspectContent(new NodeDisk(), path)),
   );
   const isUncompared = checks.some((check) => check.isUncompared);
   if (isUncompared)

@@ -1,7 +1,7 @@
 /** Finds what would fail at the restore of a file, or right after it. */
-import { alarmName, stopsWrites } from "@quorate/api";
+import { alarmName, type Setting, stopsWrites } from "@quorate/api";
 import type { Disk } from "@quorate/base";
-import { inspectBackup, RestoreError, verifyBackup } from "@quorate/datadir";
+import { inspectBackup, listSettings, RestoreError, verifyBackup } from "@quorate/datadir";
 import { CommandError, Exit } from "../io.ts";
 import { findLaterWrites, hasWholeSectors, isMemberDatabase, restorePortsOf } from "./member-database.ts";
 
@@ -11,17 +11,24 @@ export interface RestoreObstacle {
   readonly text: string;
 }
 
-/** Checks the version and the alarms of a database whose pages are intact. */
-export async function contentObstacles(disk: Disk, path: string): Promise<RestoreObstacle[]> {
+/** Checks the version and the alarms of a database whose pages are intact, and reads its settings. */
+export async function inspectContent(
+  disk: Disk,
+  path: string,
+): Promise<{ readonly obstacles: RestoreObstacle[]; readonly settings: Setting[] }> {
   try {
-    const { alarms } = await inspectBackup(path, restorePortsOf(disk));
-    return [...new Set(alarms.filter(stopsWrites).map(({ alarm }) => alarmName(alarm)))].map((name) => ({
-      level: "warning",
-      text: `the database has the alarm ${name}; a cluster that starts with it refuses writes until \`quoratectl alarm disarm\``,
-    }));
+    const { alarms, settingRows } = await inspectBackup(path, restorePortsOf(disk));
+    const names = new Set(alarms.filter(stopsWrites).map(({ alarm }) => alarmName(alarm)));
+    return {
+      obstacles: [...names].map((name) => ({
+        level: "warning",
+        text: `the database has the alarm ${name}; a cluster that starts with it refuses writes until \`quoratectl alarm disarm\``,
+      })),
+      settings: listSettings({ get: (name) => settingRows.find(({ key }) => key === name)?.value || undefined }),
+    };
   } catch (error) {
     if (!(error instanceof RestoreError)) throw error;
-    return [{ level: "error", text: error.message }];
+    return { obstacles: [{ level: "error", text: error.message }], settings: [] };
   }
 }
 
@@ -62,7 +69,7 @@ async function walWarnings(disk: Disk, path: string): Promise<string[]> {
 /** Returns the warnings about a file whose pages are intact. @throws CommandError if it cannot be restored. */
 export async function checkRestorable(disk: Disk, path: string): Promise<string[]> {
   const obstacles = checksumObstacles(disk, path);
-  if (obstacles[0]?.level !== "error") obstacles.push(...(await contentObstacles(disk, path)));
+  if (obstacles[0]?.level !== "error") obstacles.push(...(await inspectContent(disk, path)).obstacles);
   const fatal = obstacles.find(({ level }) => level === "error");
   if (fatal !== undefined) throw new CommandError(Exit.error, fatal.text);
   return [...obstacles.map(({ text }) => text), ...(await walWarnings(disk, path))];
