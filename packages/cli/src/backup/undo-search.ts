@@ -13,7 +13,7 @@ const historyAdvice = "`quoratectl history KEY` lists the revisions of a key, an
 const repeatAdvice = "Some may be the normal work of programs. Repeat the command with the flags below the mistake.";
 
 export const unconfirmedText = ({ silenceMs }: ScanCost): string =>
-  `The search may be incomplete: the member has not confirmed its end within ${silenceMs / 1000} s (--command-timeout).`;
+  `The search may be incomplete: the member has not confirmed its end, and has sent nothing for at least ${silenceMs / 1000} s (--command-timeout).`;
 
 async function searchCluster(c: UndoContext, client: Client, ranges: readonly RequestRange[]): Promise<string[]> {
   const [{ key, rangeEnd } = allKeys] = ranges;
