@@ -24,6 +24,7 @@ export { NoDeletionError } from "./kubernetes/namespace-past.ts";
 export { deletionLines, type NamespacePlan, planNamespaceUndo } from "./kubernetes/namespace-undo.ts";
 export { applyUndo, type UndoPlan } from "./kubernetes/object-plan.ts";
 export { isEncryptedObject, objectOf } from "./kubernetes/objects.ts";
+export { unknownFormatAdvice } from "./kubernetes/warnings.ts";
 export { findRoot, NamespaceGrouping } from "./kubernetes/root.ts";
 export { clusterPast, copyOfVersion, type KeyPast, type PastVersion, type ReplayRequest } from "./past.ts";
 export { Mirror } from "./mirror/mirror.ts";

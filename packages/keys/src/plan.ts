@@ -30,6 +30,7 @@ export interface Skipped extends KeyDifference {
     | "ownerGone"
     | "addressTaken"
     | "unknownKey"
+    | "unknownFormat"
     | "noDefinition"
     | "unknownVersion"
     | "dropsVersion"

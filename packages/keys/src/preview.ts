@@ -1,7 +1,7 @@
 /** Plans as text for people. No control character is left in it. */
 import type { KeyValue } from "@quorate/api";
 import { compareBytes, goQuoteBytes, leaseHex } from "@quorate/base";
-import { encryptionOf, isMarkedForDeletion, objectOf } from "./kubernetes/objects.ts";
+import { encryptionOf, hasUnknownFormat, isMarkedForDeletion, objectOf } from "./kubernetes/objects.ts";
 import type { KeyDifference, KeyPlan, Skipped } from "./plan.ts";
 import { jsonText, keyText, valueText } from "./quoting.ts";
 import { needsChangeLines, ValueChanges } from "./value-changes.ts";
@@ -34,10 +34,12 @@ export function skipLine({ key, wanted, now, why }: Skipped): string {
     ownerGone: `its owner ${wanted && objectOf(wanted)?.texts("ownerNames").map(jsonText).join(" and ")} is gone, so Kubernetes would delete it again`,
     addressTaken: "another Service has got its cluster IP or its node port",
     unknownKey: `no current object of its kind is stored with ${jsonText((wanted && encryptionOf(wanted.value)) || "no encryption")}, so the API server may not decode it`,
+    unknownFormat: `${wanted && hasUnknownFormat(wanted.value) ? "it" : "its namespace"} has an unknown format, which may hide Kubernetes' deletion mark`,
     noDefinition: "its CustomResourceDefinition is gone",
     unknownVersion: "its CustomResourceDefinition has dropped its version, so the API server could not decode it",
     dropsVersion: "it lacks the version of current objects, so the API server could not decode them",
-    unchecked: "encryption hides whether it fits its definition or the other Services, which have changed since",
+    unchecked:
+      "encryption or an unknown format hides whether it fits its definition or the other Services, which have changed since",
     replaced: "its controller has made a new one",
     deletedBefore: "it was deleted just before its namespace",
     otherRoot: "it lies outside the prefix of the API server",

@@ -1,5 +1,5 @@
 /** The steps after an `undo` that has skipped or lost objects of Kubernetes. */
-import { markedNamespaceOf, type Skipped, type UndoPlan } from "@quorate/keys";
+import { markedNamespaceOf, type Skipped, type UndoPlan, unknownFormatAdvice } from "@quorate/keys";
 
 const force = "If you are sure that the object does no harm, add --force.";
 const definition = `Install a CustomResourceDefinition that has the version of the object, and repeat this command. ${force}`;
@@ -11,6 +11,7 @@ const steps: Partial<Record<Skipped["why"], string>> = {
   addressTaken: "Give the other Service another address and repeat this command, or create this one from its manifest.",
   unknownKey:
     "Make sure that the EncryptionConfiguration of each API server has that key, or `identity` for no encryption. Then repeat this command with --force.",
+  unknownFormat: unknownFormatAdvice,
   unchecked: "If no version was dropped, and no Service has taken an old address, repeat this command with --force.",
   noDefinition: definition,
   unknownVersion: definition,

@@ -169,3 +169,66 @@ test("undo treats the JSON of a program outside the control plane as any other v
     expect((await ctl(`undo --revisions ${header.revision} --yes`)).out).not.toMatch(/^skip|controller/m);
     expect((await client.range({ key })).count).toBe(1);
   }));
+
+/** Stands for a compressed object. Such a value is not UTF-8. */
+const packed = (text: string) => Buffer.concat([Buffer.of(0x28, 0xb5, 0x2f, 0xfd), Buffer.from(text)]);
+
+test.each(forms)("undo %s writes an object of an unknown format only with --force", (_, formOf) =>
+  atPlane(async ({ client, ctl, put, state, deleteShop }) => {
+    await put("namespaces/kube-system", "Namespace");
+    await client.put({ key: Buffer.from("/registry/configmaps/shop/large"), value: packed("data") });
+    const before = await state();
+    const undo = `undo ${formOf(await deleteShop())} --yes`;
+    const { out, err } = await ctl(undo, 7);
+    expect(named(out)).toEqual(["configmaps/shop/large"]);
+    expect(out + err).toMatch(/it has an unknown format.*add --force/s);
+    expect(await state()).not.toHaveProperty(["configmaps/shop/large"]);
+    await ctl(`${undo} --force`);
+    expect(await state()).toEqual(before);
+  }),
+);
+
+test.each(["/registry/", "/k8s/prod/"])(
+  "a namespace of an unknown format below %s does not return with its mark",
+  (root) =>
+    withMember(async ({ net }) => {
+      const { client, ctl, put, del, state } = fakeControlPlane(net, root);
+      const write = async (key: string, text: string) =>
+        (await client.put({ key: Buffer.from(root + key), value: packed(text) })).header.revision;
+      for (const name of ["default", "kube-system", "shop"]) await write(`namespaces/${name}`, "active");
+      await write("pods/shop/web", "running");
+      await put("configmaps/shop/small", "ConfigMap");
+      const before = await state();
+      const marked = await write("namespaces/shop", "marked");
+      const gone = await del("configmaps/shop/small");
+      expect((await ctl(`undo --revisions ${gone} --yes`, 7)).out).toContain("its namespace has an unknown format");
+      await del("pods/shop/web");
+      const deleted = await del("namespaces/shop");
+      const without = await state();
+      const atTime = `--namespace shop --to-revision ${marked - 1}`;
+      for (const [form, code] of [
+        ["--namespace shop", 1],
+        ["--namespace shop --force", 1],
+        [atTime, 1],
+        [`--revisions ${gone}-${deleted}`, 7],
+        [`--prefix ${root} --deleted-only --to-revision ${marked}`, 7],
+      ]) {
+        const { out, err } = await ctl(`undo ${form} --yes`, code);
+        expect(out + err, form).toContain("unknown format");
+        expect(await state(), form).toEqual(without);
+      }
+      await ctl(`undo ${atTime} --force --yes`);
+      expect(await state()).toEqual(before);
+    })(),
+);
+
+test("undo brings back binary values of other programs, next to a control plane or below a folder of namespaces", () =>
+  atPlane(async ({ client, ctl, put }) => {
+    await put("namespaces/kube-system", "Namespace");
+    const keys = ["app/namespaces/default", "app/namespaces/shop", "app/pods/shop/web", "/registry/health"];
+    for (const key of keys) await client.put({ key: Buffer.from(key), value: packed(key) });
+    const revisions = [];
+    for (const key of keys) revisions.push((await client.deleteRange({ key: Buffer.from(key) })).header.revision);
+    await ctl(`undo --revisions ${revisions.join()} --yes`);
+    for (const key of keys) expect((await client.range({ key: Buffer.from(key) })).count).toBe(1);
+  }));

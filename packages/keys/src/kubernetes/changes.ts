@@ -10,7 +10,7 @@ import { isMarkedForDeletion, objectOf, type StoredObject } from "./objects.ts";
 export interface ObjectChange extends ObjectKey, KeyDifference {
   readonly root: string;
   readonly wanted: KeyValue;
-  /** Undefined if it is encrypted. */
+  /** Undefined if it is encrypted, or has an unknown format. */
   readonly object: StoredObject | undefined;
 }
 

@@ -5,6 +5,7 @@
  * list of its kind fail, for all teams. Two Services with one address get each other's traffic. And a namespace that
  * Kubernetes deletes again takes all returned objects with it.
  */
+import type { KeyValue } from "@quorate/api";
 import { bytesOfText, textOfBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import type { KeyDifference, Skipped } from "../plan.ts";
@@ -12,7 +13,14 @@ import { rangeOfPrefix, readKeyNames } from "../ranges.ts";
 import { serviceAddresses } from "./addresses.ts";
 import { type ObjectChange, Surroundings, uidOf } from "./changes.ts";
 import { definitions, namespaceKey, parseObjectKey } from "./key-shapes.ts";
-import { encryptionOf, isMarkedForDeletion, objectOf, serviceKeyOf, type StoredObject } from "./objects.ts";
+import {
+  encryptionOf,
+  hasUnknownFormat,
+  isMarkedForDeletion,
+  objectOf,
+  serviceKeyOf,
+  type StoredObject,
+} from "./objects.ts";
 
 export interface HarmOptions {
   /** The revision of the old state, at which its objects did no harm. */
@@ -72,11 +80,17 @@ async function definitionHarm(
   return versionOf(object).some((one) => !versions.includes(one)) ? "unknownVersion" : undefined;
 }
 
-/** Encrypted Services hide their addresses. But only one that was written since can have taken an old address. */
-const hasNewerService = (around: Surroundings, folder: string, oldRevision: number): Promise<boolean> =>
-  around.once(`newer ${folder}`, async () => {
-    for await (const { key, modRevision } of around.current(folder))
-      if (modRevision > oldRevision && !around.writes.has(textOfBytes(key))) return true;
+/** Opaque Services hide their addresses. But only one that was written since can have taken an old address. */
+const hasNewerService = (
+  around: Surroundings,
+  { root, resource, object }: ObjectChange,
+  oldRevision: number,
+): Promise<boolean> =>
+  around.once(`newer ${root} ${object === undefined}`, async () => {
+    for await (const { key, value, modRevision } of around.current(root + resource)) {
+      const isNewer = modRevision > oldRevision && !around.writes.has(textOfBytes(key));
+      if (isNewer && (object === undefined || hasUnknownFormat(value))) return true;
+    }
     return false;
   });
 
@@ -104,8 +118,11 @@ async function harmOf(
 ): Promise<Harm> {
   const { root, resource, namespace, object, wanted, now } = change;
   if (isMarkedForDeletion(wanted)) return "isMarked";
+  const isUnjudged = ({ value }: KeyValue): boolean => options.isForced !== true && hasUnknownFormat(value);
+  if (isUnjudged(wanted)) return "unknownFormat";
   if (namespace !== undefined) {
     const home = await around.afterWrites(namespaceKey(root, namespace));
+    if (home && isUnjudged(home)) return "unknownFormat";
     if (home ? isMarkedForDeletion(home) : skipped.has(namespaceKey(root, namespace))) return "inMarkedNamespace";
   }
   if (resource === "ipaddresses" && skipped.has(serviceKeyOf(root, wanted))) return "addressTaken";
@@ -117,8 +134,7 @@ async function harmOf(
   if (options.mayHideMarks === true && !object && !now && markedFirst.includes(resource)) return "mayBeMarked";
   if ((await isKeyInUse(around, change)) === false) return "unknownKey";
   if (resource === "namespaces" && (await hasLostItsOwners(around, change))) return "ownerGone";
-  if (resource === "services/specs" && !object && (await hasNewerService(around, root + resource, options.oldRevision)))
-    return "unchecked";
+  if (resource === "services/specs" && (await hasNewerService(around, change, options.oldRevision))) return "unchecked";
   return await definitionHarm(around, change, options.oldRevision);
 }
 

@@ -5,7 +5,7 @@ import { KeysError } from "../errors.ts";
 import { type KeyPast, versionAt } from "../past.ts";
 import { isCompactedError, type RequestRange } from "../ranges.ts";
 import { type NamespaceKey, namespaceKey } from "./key-shapes.ts";
-import { isEncryptedObject, isMarkedForDeletion } from "./objects.ts";
+import { isMarkedForDeletion, isOpaque } from "./objects.ts";
 import { type FoundObjects, findObjects, removalOf } from "./removed-objects.ts";
 
 export interface PastRequest extends NamespaceKey {
@@ -74,7 +74,7 @@ async function stateAt(past: KeyPast, request: PastRequest, key: Uint8Array, rev
   const { name } = request;
   const namespace = await versionAt(past, key, revision);
   const hidden =
-    namespace && isEncryptedObject(namespace.value) ? await past.lastDeletionOf(key, undefined, revision) : undefined;
+    namespace && isOpaque(namespace.value) ? await past.lastDeletionOf(key, undefined, revision) : undefined;
   const removal = hidden && (await removalOf(past, request, hidden.kv.modRevision).catch(unlessUnknown));
   if (namespace === undefined || isMarkedForDeletion(namespace) || (removal?.marked ?? Infinity) <= revision)
     throw new KeysError(
@@ -101,7 +101,7 @@ export async function oldStateOf(past: KeyPast, request: PastRequest, exists: bo
   const removal = await removalOf(past, request, deleted);
   if (removal === undefined)
     throw new KeysError(
-      `the start of the deletion of the namespace ${name} cannot be found for sure, as when it is encrypted`,
+      `the start of the deletion of the namespace ${name} cannot be found for sure, as when it is encrypted or has an unknown format`,
       `Nothing was changed. Add --to-time with a time before the deletion, or --to-revision. \`quoratectl history ${namespaceKey(root, name)}\` lists the writes of the namespace.`,
     );
   const { namespace, marked } = removal;

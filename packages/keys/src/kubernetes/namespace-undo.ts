@@ -20,10 +20,10 @@ import type { HarmOptions } from "./harms.ts";
 import { namespaceKey } from "./key-shapes.ts";
 import { type NamespaceDeletion, oldStateOf, type PastRequest } from "./namespace-past.ts";
 import { planObjects, type UndoPlan } from "./object-plan.ts";
-import { hasKubernetesFormat, isMarkedForDeletion } from "./objects.ts";
+import { hasKubernetesFormat, hasUnknownFormat, isMarkedForDeletion } from "./objects.ts";
 import type { EarlierDeletion } from "./removed-objects.ts";
 import { rootFinder } from "./root.ts";
-import { retainAdvice } from "./warnings.ts";
+import { retainAdvice, unknownFormatAdvice } from "./warnings.ts";
 import { passiveKinds } from "./write-order.ts";
 
 export interface NamespaceRequest extends PastRequest, Pick<HarmOptions, "isForced"> {
@@ -67,8 +67,9 @@ export function deletionLines(deletions: readonly NamespaceDeletion[]): string[]
 }
 
 function kindsOf(objects: readonly ObjectChange[]): NamespacePlan["kinds"] {
-  const kindOf = ({ resource, object }: ObjectChange): string =>
-    object?.kind ?? `${passiveKinds.get(resource) ?? resource} (encrypted)`;
+  const kindOf = ({ resource, object, wanted }: ObjectChange): string =>
+    object?.kind ??
+    `${passiveKinds.get(resource) ?? resource} (${hasUnknownFormat(wanted.value) ? "unknown format" : "encrypted"})`;
   return [...Map.groupBy(objects, kindOf)]
     .map(([kind, { length }]) => [kind, length] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));
@@ -143,7 +144,10 @@ export async function planNamespaceUndo(
   const plan = await planObjects(client, writes, [], request.txnOpsMax, existing ? undefined : namespace.key);
   const harm = plan.skipped.find(({ key }) => key === namespace.key);
   if (harm !== undefined)
-    throw new KeysError(`the namespace ${name} cannot come back`, `${skipLine(harm)}\nNothing was changed.`);
+    throw new KeysError(
+      `the namespace ${name} cannot come back`,
+      `${skipLine(harm)}\nNothing was changed.${harm.why === "unknownFormat" ? ` ${unknownFormatAdvice}` : ""}`,
+    );
   return {
     ...plan,
     ...{ clusterId, basis, name, revision, deletions, earlierRevision },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isMarkedForDeletion, objectOf } from "./objects.ts";
+import { hasUnknownFormat, isMarkedForDeletion, objectOf } from "./objects.ts";
 
 const stored = (value, key = "/registry/pods/shop/web") => ({
   key: Buffer.from(key),
@@ -43,4 +43,16 @@ test("protobuf and JSON give the same kind, newest manager and node ports", () =
     const object = objectOf(stored(value));
     expect([object.kind, object.lastManager, object.texts("nodePorts")]).toEqual(["Service", "kubelet", ["7"]]);
   }
+});
+
+test.each([
+  ["protobuf", `k8s\0${field(2, field(1, ""))}${field(3, "")}`, false],
+  ["JSON", '{"metadata":{}}', false],
+  ["an encrypted value", "k8s:enc:aescbc:v1:key:\0", false],
+  ["protobuf with a content encoding", `k8s\0${field(2, "x")}${field(3, "gzip")}`, true],
+  ["another prefix", "k8s:other:\0", true],
+  ["CBOR", "\xd9\xd9\xf7\xa0", true],
+  ["YAML", "apiVersion: v1\n", true],
+])("the format of %s is judged", (_, value, isUnknown) => {
+  expect(hasUnknownFormat(stored(value).value)).toBe(isUnknown);
 });

@@ -6,6 +6,8 @@
  * custom resources  | JSON |
  * encrypted         | k8s:enc:PROVIDER:…
  * ```
+ *
+ * Each other value has an *unknown format*. An API server can also store CBOR or YAML, and can compress its objects.
  */
 import { ProtoError, Reader, Writer } from "@quorate/api";
 import { bytesOfText, concatBytes, textOfBytes } from "@quorate/base";
@@ -134,6 +136,15 @@ const startsWith = (value: Uint8Array, text: string): boolean => textOfBytes(val
 
 export const isEncryptedObject = (value: Uint8Array): boolean => startsWith(value, "k8s:enc:");
 
+/** It judges only the value, which may belong to another program. */
+export function hasUnknownFormat(value: Uint8Array): boolean {
+  if (!startsWith(value, protobufStart)) return !isEncryptedObject(value) && !startsWith(value, "{");
+  return textsAt(value.subarray(protobufStart.length), { contentEncoding: 3 }).length > 0;
+}
+
+/** Tells whether the fields of an object cannot be read. */
+export const isOpaque = (value: Uint8Array): boolean => isEncryptedObject(value) || hasUnknownFormat(value);
+
 /** Other programs store JSON too, but not these two formats. */
 export const hasKubernetesFormat = (value: Uint8Array): boolean =>
   isEncryptedObject(value) || startsWith(value, protobufStart);
@@ -142,13 +153,13 @@ export const hasKubernetesFormat = (value: Uint8Array): boolean =>
 export const encryptionOf = (value: Uint8Array): string =>
   /^k8s:enc(:[^:]*(?=:)){0,3}/.exec(textOfBytes(value.subarray(0, 256)))?.[0] ?? "";
 
-/** Returns undefined for encrypted objects, and for the values of other programs. It keeps a view of the value. */
+/** Returns undefined for opaque objects, and for the values of other programs. It keeps a view of the value. */
 export function objectOf({ key, value }: Stored): StoredObject | undefined {
+  if (isOpaque(value)) return undefined;
   if (startsWith(value, protobufStart)) {
     const envelope = value.subarray(protobufStart.length);
     return new StoredObject(textsAt(envelope, { typeMeta: 1, kind: 2 })[0], valuesAt(envelope, { raw: 2 })[0]);
   }
-  if (!startsWith(value, "{")) return undefined;
   try {
     const content: unknown = JSON.parse(toBuffer(value).toString());
     // Another program may store a manifest, which has no UID.

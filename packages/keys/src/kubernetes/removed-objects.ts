@@ -11,14 +11,14 @@ import { KeysError } from "../errors.ts";
 import { copyOfVersion, type KeyPast, type PastVersion, versionAt } from "../past.ts";
 import { joinRanges, rangeOfPrefix, type RequestRange } from "../ranges.ts";
 import { type NamespaceKey, namespaceKey, parseObjectKey } from "./key-shapes.ts";
-import { isEncryptedObject, isMarkedForDeletion, objectOf, serviceKeyOf } from "./objects.ts";
+import { hasUnknownFormat, isMarkedForDeletion, isOpaque, objectOf, serviceKeyOf } from "./objects.ts";
 
 export interface NamespaceRemoval {
   /** The last value of the namespace without a mark. */
   readonly namespace: KeyValue;
   /** The revision of the mark. */
   readonly marked: number;
-  /** The time in the mark, unless it is encrypted. */
+  /** The time in the mark, unless it is opaque. */
   readonly markedAtMs: number | undefined;
 }
 
@@ -28,10 +28,10 @@ const markBytesMax = 48;
 const conditionsBytesMin = 1200;
 
 /**
- * An encrypted namespace shows only its size. It grows a little with the mark, and then by the conditions. Any other
+ * An opaque namespace shows only its size. It grows a little with the mark, and then by the conditions. Any other
  * sequence leaves the mark unknown, and so does a namespace that is large enough to have conditions before that step.
  */
-async function encryptedRemoval(past: KeyPast, last: KeyValue): Promise<NamespaceRemoval | undefined> {
+async function opaqueRemoval(past: KeyPast, last: KeyValue): Promise<NamespaceRemoval | undefined> {
   const before = async (kv?: KeyValue): Promise<KeyValue | undefined> =>
     kv && kv.version > 1 ? await versionAt(past, kv.key, kv.modRevision - 1) : undefined;
   let [status, mark] = [last, await before(last)];
@@ -53,12 +53,12 @@ export async function removalOf(
 ): Promise<NamespaceRemoval | undefined> {
   const key = bytesOfText(namespaceKey(named.root, named.name));
   let namespace = await versionAt(past, key, deleted - 1);
-  if (namespace && isEncryptedObject(namespace.value)) return await encryptedRemoval(past, namespace);
+  if (namespace && isOpaque(namespace.value)) return await opaqueRemoval(past, namespace);
   const markedAtMs = namespace && objectOf(namespace)?.markedAtMs;
   let marked = deleted;
   for (; namespace && isMarkedForDeletion(namespace); namespace = await versionAt(past, key, marked - 1))
     marked = namespace.modRevision;
-  return namespace && { namespace, marked, markedAtMs };
+  return namespace && !hasUnknownFormat(namespace.value) ? { namespace, marked, markedAtMs } : undefined;
 }
 
 export interface EarlierDeletion {

@@ -19,19 +19,29 @@ export async function findRoot(client: Client, prefix: string): Promise<string> 
   });
 }
 
-/** Returns a function that finds the control plane of a key. @param returning keys that count as stored. */
+/**
+ * Returns a function that finds the control plane of a key.
+ *
+ * @param returning keys that count as stored.
+ * @param namespaces those that a root must have.
+ */
 export function rootFinder(
   client: Client,
   returning?: ReadonlySet<string>,
+  namespaces: readonly string[] = ["default"],
 ): (key: string) => Promise<string | undefined> {
   const probes = new Map<string, Promise<unknown>>();
   const probe = async (key: string): Promise<unknown> =>
     returning?.has(key) === true || (await readKey(client, bytesOfText(key), 0).catch(unlessDenied));
+  const isRoot = async (root: string): Promise<boolean> => {
+    for (const name of namespaces)
+      if (!(await probes.getOrInsertComputed(namespaceKey(root, name), probe))) return false;
+    return true;
+  };
   return async (key) => {
     for (const { index } of key.matchAll(/\//g)) {
       const root = key.slice(0, index + 1);
-      if (parseObjectKey(root, key) && (await probes.getOrInsertComputed(namespaceKey(root, "default"), probe)))
-        return root;
+      if (parseObjectKey(root, key) && (await isRoot(root))) return root;
     }
     return undefined;
   };

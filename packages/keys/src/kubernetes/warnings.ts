@@ -5,8 +5,12 @@ import { toBuffer } from "../quoting.ts";
 import type { ObjectChange, Surroundings } from "./changes.ts";
 import { isKeyInUse } from "./harms.ts";
 import { type NamespaceKey, namespaceKey } from "./key-shapes.ts";
-import { encryptionOf, isMarkedForDeletion, objectOf } from "./objects.ts";
+import { encryptionOf, isEncryptedObject, isMarkedForDeletion, objectOf } from "./objects.ts";
 import { passiveKinds } from "./write-order.ts";
+
+export const unknownFormatAdvice: string =
+  "The API server may compress its objects, or store CBOR or YAML. " +
+  "Name a time before the deletion began, with --to-time or --to-revision, and add --force.";
 
 async function volumeWarning(around: Surroundings, { root, name, object }: ObjectChange): Promise<string | undefined> {
   const [volume] = object?.texts("volume") ?? [];
@@ -36,10 +40,10 @@ async function warningOf(around: Surroundings, change: ObjectChange): Promise<st
     return `The namespace ${namespace} does not exist. \`quoratectl undo --namespace ${namespace}\` brings it back.`;
   if (resource === "persistentvolumeclaims") return await volumeWarning(around, change);
   if (resource === "services/specs" && object === undefined)
-    return "The addresses of encrypted Services cannot be reserved. Restart each kube-apiserver afterwards, which reserves them.";
+    return "The addresses of unreadable Services cannot be reserved. Restart each kube-apiserver afterwards, which reserves them.";
   if (resource === "services/specs" && !now && object?.texts("serviceType")[0] === "LoadBalancer")
     return `The load balancer of the Service ${name} cannot come back. A new one may get another address.`;
-  if (object === undefined && (await isKeyInUse(around, change)) === undefined)
+  if (isEncryptedObject(wanted.value) && (await isKeyInUse(around, change)) === undefined)
     return `No object shows whether the API server still has the key ${encryptionOf(wanted.value)}. If you have removed it, do not go on.`;
   return undefined;
 }

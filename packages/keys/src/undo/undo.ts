@@ -1,12 +1,15 @@
 /** Plans the writes that bring the keys of some ranges back to an earlier state. */
-import { textOfBytes } from "@quorate/base";
+import { isUtf8 } from "node:buffer";
+import type { KeyValue } from "@quorate/api";
+import { mapAhead, textOfBytes } from "@quorate/base";
 import type { Client } from "@quorate/client";
 import { withLiveLeases } from "../apply.ts";
 import { KeysError } from "../errors.ts";
 import { isMarkedAgain, isSameObject, type ObjectChange, toObjectChange, uidOf } from "../kubernetes/changes.ts";
 import type { HarmOptions } from "../kubernetes/harms.ts";
+import { isObjectKey } from "../kubernetes/key-shapes.ts";
 import { planObjects, type UndoPlan } from "../kubernetes/object-plan.ts";
-import { hasKubernetesFormat, isMarkedForDeletion } from "../kubernetes/objects.ts";
+import { hasKubernetesFormat, hasUnknownFormat, isMarkedForDeletion } from "../kubernetes/objects.ts";
 import { rootFinder } from "../kubernetes/root.ts";
 import {
   batchBytesMax,
@@ -19,6 +22,8 @@ import {
 } from "../plan.ts";
 import { type ClusterHead, type RequestRange, readHead, readRanges } from "../ranges.ts";
 import { select, type Selection, type UndoDecision } from "./selection.ts";
+
+const readsMax = 32;
 
 export interface UndoScope extends Pick<HarmOptions, "isForced"> {
   /** In order, and without overlaps. */
@@ -50,14 +55,21 @@ export interface Judged extends KeyDifference {
 
 /** Returns a function that recognizes an object of Kubernetes. Other programs store such JSON too, outside a control plane. */
 function objectFinder(client: Client, judged: readonly Judged[]): (one: Judged) => Promise<ObjectChange | undefined> {
-  const rootOf = rootFinder(client, new Set(judged.flatMap(({ key, wanted }) => (wanted ? textOfBytes(key) : []))));
-  return async ({ key, wanted, now }) => {
-    if (wanted === undefined) return undefined;
-    const isSure = hasKubernetesFormat(wanted.value);
-    if (!isSure && uidOf(wanted) === undefined) return undefined;
+  const returning = new Set(judged.flatMap(({ key, wanted }) => (wanted ? textOfBytes(key) : [])));
+  const rootOf = rootFinder(client, returning);
+  // The value of each other program has an unknown format too, so only a whole control plane around it counts.
+  const sureRootOf = rootFinder(client, returning, ["default", "kube-system"]);
+  const rootOfObject = async (wanted: KeyValue): Promise<string | undefined> => {
+    const { key, value } = wanted;
     const text = textOfBytes(key);
-    const root = (await rootOf(text)) ?? (isSure ? /^\/?[^/]+\//.exec(text)?.[0] : undefined);
-    return root === undefined ? undefined : toObjectChange(root, wanted, now);
+    if (hasKubernetesFormat(value)) return (await rootOf(text)) ?? /^\/?[^/]+\//.exec(text)?.[0];
+    if (!hasUnknownFormat(value)) return uidOf(wanted) === undefined ? undefined : await rootOf(text);
+    // Each folder costs a read, which keys with plain text are spared.
+    return isObjectKey(key) || !isUtf8(value) ? await sureRootOf(text) : undefined;
+  };
+  return async ({ wanted, now }) => {
+    const root = wanted && (await rootOfObject(wanted));
+    return wanted === undefined || root === undefined ? undefined : toObjectChange(root, wanted, now);
   };
 }
 
@@ -86,8 +98,7 @@ export async function toUndoPlan(
   const objects: ObjectChange[] = [];
   const skipped: Skipped[] = [];
   const toObject = objectFinder(client, judged);
-  for (const one of judged) {
-    const object = await toObject(one);
+  for await (const [one, object] of mapAhead(judged, readsMax, async (each) => [each, await toObject(each)] as const)) {
     const difference = { key: one.key, wanted: one.wanted, now: one.now };
     const why = object ? decideForObject(object, one) : one.why;
     if (why === "undo" && object) objects.push(object);
