@@ -1,14 +1,6 @@
 /** The steps of a start that can fail because of a setting. Here they change nothing, and work next to the running member. */
-import { dirname } from "node:path";
 import { deadlinesFor, errorText, type Logger, newScheduler, silentLogger } from "@quorate/base";
-import {
-  goErrorText,
-  isSelfSigned,
-  listensWithTls,
-  type MemberUrl,
-  type ServerConfig,
-  type TlsConfig,
-} from "@quorate/config";
+import { isSelfSigned, type MemberUrl, type ServerConfig, type TlsConfig } from "@quorate/config";
 import {
   checkDirectory,
   checkOwner,
@@ -28,8 +20,8 @@ import {
   lockedOutText,
   probeCluster,
 } from "@quorate/machine";
-import type { MemberOptions, StartMode } from "@quorate/member";
-import { checkWritable, logDescriptorOf, NodeClock, NodeDisk, warnOfLowMemory } from "@quorate/platform";
+import type { StartMode } from "@quorate/member";
+import { NodeClock, NodeDisk, warnOfLowMemory } from "@quorate/platform";
 import { isSameFolder, otherProcesses, ownerOf, tcpListeners } from "@quorate/platform/other-processes";
 import {
   checkAddresses,
@@ -48,9 +40,10 @@ import { peersPortOf } from "../start/quorate-start.ts";
 import { awaitedMountOf } from "../volumes.ts";
 import type { CheckFinding } from "./finding.ts";
 import { judgeCertificate, ownCertificateUses } from "./own-certificates.ts";
+import { checkLogs, checkPermissions, deniedPaths, fullDisks } from "./paths.ts";
 import { findRunningMember, type RunningMember } from "./running-member.ts";
 import type { ServiceFacts } from "./service.ts";
-import { diskRoomAt, judgeDisk, judgeQuota } from "./space.ts";
+import { judgeQuota } from "./space.ts";
 
 export interface CheckedStart {
   readonly config: ServerConfig;
@@ -64,89 +57,11 @@ const firstFreePort = 1024;
 const disk = new NodeDisk();
 const clock = new NodeClock();
 
-function checkPath(flag: string, path: string, createsParents: boolean): void {
-  try {
-    checkWritable(path, createsParents);
-  } catch (cause) {
-    const { path: failed = path } = cause as NodeJS.ErrnoException;
-    throw new Error(`${flag} ${path}: cannot write to ${failed}: ${goErrorText(cause)}`, { cause });
-  }
-}
-
-type FlagAndPath = readonly [flag: string, path: string];
-
-const given = (all: readonly FlagAndPath[]): FlagAndPath[] => all.filter(([, path]) => path !== "");
-
-const logFilesOf = ({ log }: ServerConfig): FlagAndPath[] =>
-  given([...log.outputs.map((path) => ["--log-outputs", path] as const), ["--audit-log", log.auditLog]]).filter(
-    ([, path]) => logDescriptorOf(path) === undefined,
-  );
-
-const foldersOf = ({ dataDir, walDir }: ServerConfig): FlagAndPath[] =>
-  given([
-    ["--data-dir", dataDir],
-    ["--wal-dir", walDir],
-  ]);
-
-function checkLogs({ config, service }: CheckedStart): void {
-  for (const [flag, path] of logFilesOf(config)) {
-    if (service.prepares(path)) continue;
-    checkPath(flag, path, false);
-    const kind = disk.info(path)?.kind;
-    if (kind === "directory") throw new Error(`${flag} ${path}: is a directory`);
-    // A rotation renames the file.
-    if (kind === "file" && config.log.rotation !== undefined) checkPath(flag, dirname(path), false);
-  }
-}
-
-/** The permissions may allow a path that the service makes read-only, or hides. */
-function deniedPaths({ config, service }: CheckedStart): CheckFinding[] {
-  const tlsFiles = (prefix: string, tls: TlsConfig): FlagAndPath[] => [
-    [`${prefix}cert-file`, tls.certFile],
-    [`${prefix}key-file`, tls.keyFile],
-    [`${prefix}client-cert-file`, tls.clientCertFile],
-    [`${prefix}client-key-file`, tls.clientKeyFile],
-    [`${prefix}trusted-ca-file`, tls.trustedCaFile],
-  ];
-  const read = given([
-    ["--cluster-key", config.clusterKey],
-    ...(listensWithTls(config, "client") ? tlsFiles("--", config.clientTls) : []),
-    ...tlsFiles("--peer-", config.peerTls),
-  ]);
-  const denied = (use: "read" | "write", all: readonly FlagAndPath[]): CheckFinding[] =>
-    all.flatMap(([flag, path]) => {
-      const why = service.whyDenied(path, use);
-      return why === undefined
-        ? []
-        : { level: "error", title: `the unit cannot ${use} a path`, text: `${flag} ${path}: ${why}` };
-    });
-  return [...denied("write", [...foldersOf(config), ...logFilesOf(config)]), ...denied("read", read)];
-}
-
-function fullDisks(config: ServerConfig): CheckFinding[] {
-  // A device or a pipe needs no room.
-  const logs = logFilesOf(config).filter(([, path]) => ownerOf(path) === undefined || disk.info(path)?.kind === "file");
-  return [...foldersOf(config), ...logs].flatMap(([flag, path]) =>
-    judgeDisk(`${flag} ${path}`, diskRoomAt(disk, path)),
-  );
-}
-
 async function exceededQuota({ config, service }: CheckedStart): Promise<CheckFinding[]> {
   const { databasePath } = pathsOf(config);
   if (service.prepares(databasePath) || disk.info(databasePath) === undefined) return [];
   const size = await readDatabaseSize(databasePath, config.quotaBackendBytes, { disk, clock, logger: silentLogger });
   return size === undefined ? [] : judgeQuota(config.quotaBackendBytes, size);
-}
-
-/** A start by hand, as root, leaves files that the user of the unit cannot open. */
-function checkPermissions(options: MemberOptions, { prepares }: ServiceFacts): void {
-  const { walDir, snapDir, databasePath } = pathsOf(options);
-  const walFlag = options.walDir === undefined ? "--data-dir" : "--wal-dir";
-  for (const path of [options.dataDir, snapDir, databasePath]) if (!prepares(path)) checkPath("--data-dir", path, true);
-  if (prepares(walDir)) return;
-  checkPath(walFlag, walDir, true);
-  for (const name of disk.info(walDir) === undefined ? [] : disk.list(walDir))
-    if (name.endsWith(".wal")) checkPath(walFlag, `${walDir}/${name}`, true);
 }
 
 /** Returns the peer URLs of the other members that the directory names. */
@@ -200,6 +115,7 @@ function openTls(config: ServerConfig, logger: Logger): Promise<TlsPolicies> {
   );
 }
 
+/** Asks the other machines whether they accept this one. @throws Error if their TLS settings keep it out. */
 async function checkPeers(
   config: ServerConfig,
   tls: TlsPolicies,
@@ -253,9 +169,9 @@ export async function rehearseStart(start: CheckedStart, logger: Logger): Promis
     running.problem === undefined ? await attempt("cannot use the data directory", () => checkData(start, logger)) : [];
   if (running.problem === undefined && storedUrls !== undefined)
     show(await attempt("cannot read the database", () => exceededQuota(start)));
-  await attempt("cannot write the log", () => checkLogs(start));
-  show(deniedPaths(start));
-  show(fullDisks(config));
+  await attempt("cannot write the log", () => checkLogs(config, service));
+  show(deniedPaths(config, service));
+  show(await attempt("cannot read the free space", () => fullDisks(config)));
   warnOfLowMemory(logger, service.memoryBytes);
   await attempt("cannot listen", () => checkPorts(start, running, logger));
   report(
