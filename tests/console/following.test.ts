@@ -59,7 +59,7 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
     await see(card(page, "Findings"), "systemctl");
     expect(await card(page, "Findings").innerText()).not.toMatch(/no endpoint answers|do not tell this user/);
     await inspect(page, `${program}-endpoint-dead`);
-    await press(page, /^Make m. the leader$/);
+    await page.getByRole("button", { name: /^Make m. the leader$/, disabled: false }).click();
     await apply(page);
 
     await goTo(page, "Space");

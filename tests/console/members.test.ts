@@ -53,7 +53,8 @@ describe.runIf(hasBrowser).each(kinds)("%s", (program) => {
       const page = await open((await startConsole(cluster)).url);
       await page.route("**/api/state*", async (route) => {
         const state = await (await route.fetch()).json();
-        state.members.find(({ label }) => label === slow.name).fault = "lacks CPU";
+        // On a busy machine, the other members may really lack CPU.
+        for (const member of state.members) member.fault = member.label === slow.name ? "lacks CPU" : "";
         await route.fulfill({ json: state });
       });
       await see(page, "! slow");
