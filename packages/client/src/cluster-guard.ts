@@ -14,8 +14,9 @@ import {
   MaintenanceMethods,
   Status,
 } from "@quorate/api";
-import { hexId } from "@quorate/base";
+import { hexId, noMember } from "@quorate/base";
 import type { Endpoint } from "./endpoint.ts";
+import type { StoreState } from "./same-store.ts";
 import { expectManyListeners, firstOf } from "./signals.ts";
 import type { Time } from "./time.ts";
 import type { Failure, Outcome, Transport } from "./transport.ts";
@@ -27,6 +28,7 @@ export interface ClusterFacts {
   readonly id: bigint;
   /** A cluster that has started empty has no users, and more log entries than revisions. A restore starts a new log. */
   readonly mayBeRestored: boolean;
+  readonly state: StoreState;
 }
 
 /** What the guard needs of its client. */
@@ -55,26 +57,33 @@ export const notSent = (message: string, status: number = Status.unavailable): F
 });
 
 /** Asks without a user and without a leader. A failure is one of the call that waits for the answer. */
-export async function askCluster(transport: Transport, signal: AbortSignal): Promise<ClusterFacts | Failure> {
-  const ask = (path: string, message: Uint8Array): Promise<Outcome> =>
-    new Promise((resolve) =>
-      transport.unary(path, message, { metadata: [], timeoutMs: askTimeoutMs, signal }, resolve),
-    );
+export function askCluster(transport: Transport, signal: AbortSignal): Promise<ClusterFacts | Failure> {
+  const options = { metadata: [], timeoutMs: askTimeoutMs, signal };
+  return askClusterWith((path, message) => new Promise((resolve) => transport.unary(path, message, options, resolve)));
+}
+
+/** The same with a function that sends each call. */
+export async function askClusterWith(
+  ask: (path: string, message: Uint8Array) => Promise<Outcome>,
+): Promise<ClusterFacts | Failure> {
   try {
     const status = await ask(MaintenanceMethods.status, encodeStatusRequest({}));
     if (status.ok) {
-      const { header, raftIndex } = decodeStatusResponse(status.message);
+      const { header, raftIndex, leader } = decodeStatusResponse(status.message);
       return {
         ok: true,
         id: header?.clusterId ?? 0n,
         mayBeRestored: raftIndex < (header?.revision ?? 0) + firstEntries,
+        state: { header, raftIndex, leader },
       };
     }
     // With authentication, etcd tells its status only to users. An empty transaction needs no user and no leader.
     const isRefused = status.status === Status.invalidArgument || status.status === Status.permissionDenied;
     const txn = isRefused ? await ask(KVMethods.txn, encodeTxnRequest({})) : status;
-    if (txn.ok) return { ok: true, id: decodeTxnResponse(txn.message).header?.clusterId ?? 0n, mayBeRestored: true };
-    return notSent(txn.status === Status.deadlineExceeded ? "the member does not answer" : txn.message);
+    if (!txn.ok) return notSent(txn.status === Status.deadlineExceeded ? "the member does not answer" : txn.message);
+    const { header } = decodeTxnResponse(txn.message);
+    const state = { header, raftIndex: 0, leader: noMember };
+    return { ok: true, id: header?.clusterId ?? 0n, mayBeRestored: true, state };
   } catch {
     return notSent("the server does not speak etcd's API");
   }

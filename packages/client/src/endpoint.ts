@@ -43,3 +43,16 @@ export function parseEndpoint(text: string, tlsByDefault = false): Endpoint {
   if (parts === null || host === "" || port > 65535) throw invalid(text);
   return { text: given, tls: scheme === undefined ? tlsByDefault : scheme === "https", host, port, unix: false };
 }
+
+/** Parses the URLs that members advertise. It skips invalid ones, and socket files, which are on another machine. @internal */
+export function parseAdvertised(urls: readonly string[]): Endpoint[] {
+  return [...new Set(urls)].flatMap((url) => {
+    try {
+      const endpoint = parseEndpoint(url);
+      return endpoint.unix ? [] : [endpoint];
+    } catch (error) {
+      if (!(error instanceof EndpointError)) throw error;
+      return [];
+    }
+  });
+}

@@ -33,8 +33,9 @@ import {
   utf8Encode,
 } from "@quorate/base";
 import { bestStatus } from "./best-status.ts";
-import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
+import { type Endpoint, parseAdvertised } from "./endpoint.ts";
 import { codeOfMessage, toCallError } from "./errors.ts";
+import { withUsableUrls } from "./member-urls.ts";
 import type { StatusCalls } from "./status-calls.ts";
 import type { Outcome } from "./transport.ts";
 
@@ -53,18 +54,8 @@ const missingGuarantees: readonly string[] = [
 
 /** Returns `from`, which may lead through a port mapping, and the client URLs of these members. */
 export function statusEndpoints(from: Endpoint, members: readonly Pick<Member, "clientUrls">[]): Endpoint[] {
-  const listed = members
-    .flatMap(({ clientUrls }) => clientUrls)
-    .flatMap((url) => {
-      try {
-        const endpoint = parseEndpoint(url);
-        // A client that was told to use TLS must not send its requests in the clear.
-        return endpoint.unix || (from.tls && !endpoint.tls) ? [] : [endpoint];
-      } catch (error) {
-        if (!(error instanceof EndpointError)) throw error;
-        return [];
-      }
-    });
+  // A client that was told to use TLS must not send its requests in the clear.
+  const listed = parseAdvertised(members.flatMap(({ clientUrls }) => clientUrls)).filter(({ tls }) => tls || !from.tls);
   return [...new Map([from, ...listed].map((endpoint) => [endpoint.text, endpoint])).values()];
 }
 
@@ -194,9 +185,11 @@ export async function withLagFromEtcd(
   from: Endpoint,
   status: ClusterStatusResponse,
 ): Promise<ClusterStatusResponse> {
-  const unknown = status.members.filter((member) => member.isLagUnknown && member.state === "healthy");
-  if (unknown.length === 0 || status.header === undefined) return status;
-  return withLag(status, await statusesAt(calls, statusEndpoints(from, unknown), status.header.clusterId));
+  const { header, members } = status;
+  const isUnknown = ({ isLagUnknown, state }: MemberHealth): boolean => isLagUnknown && state === "healthy";
+  if (!members.some(isUnknown) || header === undefined) return status;
+  const unknown = (await withUsableUrls(calls, from, members, header.memberId)).filter(isUnknown);
+  return withLag(status, await statusesAt(calls, statusEndpoints(from, unknown), header.clusterId));
 }
 
 /** Returns the status of the cluster of `from`, which does not have Quorate's call. */
@@ -209,7 +202,7 @@ export async function statusFromEtcd(calls: StatusCalls, from: Endpoint): Promis
   if (!listed.ok) throw toCallError(listed, from.text);
   const list = decodeMemberListResponse(listed.message);
   const clusterId = list.header?.clusterId ?? (0n as ClusterId);
-  const addresses = statusEndpoints(from, list.members);
+  const addresses = statusEndpoints(from, await withUsableUrls(calls, from, list.members, list.header?.memberId));
   const [statuses, read, better] = await Promise.all([
     statusesAt(calls, addresses, clusterId),
     tryRead(calls, from),

@@ -42,7 +42,8 @@ function clientOf(
       const server = servers[address];
       if (metadata.some(([name]) => name === "secret")) credentials.add(address);
       if (server === undefined || !server.isUp) return failed(Status.unavailable, "connection refused", true);
-      const header = { ...newResponseHeader(), clusterId: BigInt(server.clusterId) as ClusterId };
+      const memberId = BigInt(server.members.findIndex((url) => url.endsWith(`//${address}`)) + 1);
+      const header = { ...newResponseHeader(), clusterId: BigInt(server.clusterId), memberId };
       if (path === MaintenanceMethods.status) return { ok: true, message: encodeStatusResponse({ header }) };
       if (path === ClusterMethods.memberList) {
         const members = server.members.map((url, i) => {
@@ -251,7 +252,7 @@ test.each([
   ["a:1", "0.0.0.0:2", false],
   ["127.0.0.1:1", "localhost:2", true],
 ])("a client of %s uses the advertised address %s: %s", async (endpoint, local, isUsed) => {
-  const server = () => ({ isUp: true, clusterId: 1, members: [`http://${local}`] });
+  const server = () => ({ isUp: true, clusterId: 1, members: [`http://${endpoint}`, `http://${local}`] });
   const servers = { [endpoint]: server(), [local]: server() };
   const { put, puts } = clientOf(servers, { endpoint });
   await put("first");

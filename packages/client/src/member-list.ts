@@ -8,7 +8,9 @@ import {
 import { type ClusterId, findFastest, type Timer } from "@quorate/base";
 import { askCluster } from "./cluster-guard.ts";
 import type { EndpointConnection, EndpointConnections } from "./connections.ts";
-import { type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
+import { type Endpoint, parseAdvertised } from "./endpoint.ts";
+import { RouteCheck } from "./route-check.ts";
+import { type ListOrigin, type StoreState, usableUrls } from "./same-store.ts";
 import type { Time } from "./time.ts";
 import type { Fields } from "./transport.ts";
 
@@ -27,24 +29,23 @@ const lossIntervalMs = 200;
 
 const isLocal = ({ host, unix }: Endpoint): boolean => unix || /^(localhost$|127\.|0\.0\.0\.0$|::1?$)/i.test(host);
 
-/** Returns the client addresses of the voters or of the learners. */
-function addressesIn({ members }: MemberListResponse, from: Endpoint, of: "voters" | "learners"): Endpoint[] {
-  const endpoints: Endpoint[] = [];
-  for (const { isLearner, clientUrls } of members) {
-    if (isLearner !== (of === "learners")) continue;
-    for (const url of clientUrls) {
-      try {
-        const endpoint = parseEndpoint(url);
-        // On this machine, that is another server. With default flags, it even has the same cluster ID.
-        if (isLocal(endpoint) && !isLocal(from)) continue;
-        // A client that was told to use TLS must not send its requests in the clear.
-        if (!endpoint.unix && endpoint.tls === from.tls) endpoints.push(endpoint);
-      } catch (error) {
-        if (!(error instanceof EndpointError)) throw error;
-      }
-    }
-  }
-  return endpoints;
+/** Returns the client addresses of the voters or of the learners. @param known the addresses in use. */
+function addressesIn(
+  { members }: MemberListResponse,
+  origin: ListOrigin,
+  of: "voters" | "learners",
+  known: readonly Endpoint[],
+): Endpoint[] {
+  const { called, route } = origin;
+  // Behind a balancer, each list may come from another member.
+  const isKnown = (url: string): boolean => route === "unknown" && known.some(({ text }) => text === url);
+  const urls = members
+    .filter(({ isLearner }) => isLearner === (of === "learners"))
+    .flatMap((member) => [...usableUrls(member, members.length, origin), ...member.clientUrls.filter(isKnown)]);
+  return parseAdvertised(urls).filter(
+    // The loopback address of a remote member leads to this machine. A client with TLS must send nothing in the clear.
+    (endpoint) => (isLocal(called) || !isLocal(endpoint)) && endpoint.tls === called.tls,
+  );
 }
 
 const textsOf = (endpoints: readonly Endpoint[]): string[] => endpoints.map(({ text }) => text).sort();
@@ -52,7 +53,7 @@ const textsOf = (endpoints: readonly Endpoint[]): string[] => endpoints.map(({ t
 /**
  * Learns the addresses of members. It asks for the member list from time to time, and again when an address fails.
  * A learnt address is used only after it has answered with the ID of the cluster, because another cluster may have
- * taken over the address of a removed member.
+ * taken over the address of a removed member. `same-store.ts` has the rule for stores with equal IDs.
  */
 export class MemberDiscovery {
   readonly #connections: EndpointConnections;
@@ -65,6 +66,10 @@ export class MemberDiscovery {
   #addresses: readonly Endpoint[] = [];
   /** Calls do not go there. But a learner may be the only voter by the time of the next list. */
   #learners: readonly Endpoint[] = [];
+  readonly #routes: WeakMap<EndpointConnection, RouteCheck> = new WeakMap();
+  /** Counts the lists, so that one whose route took long does not replace a newer one. */
+  #listCount = 0;
+  #usedList = 0;
   #readAtMs = Number.NEGATIVE_INFINITY;
   #isReading = false;
   #timer: Timer | undefined;
@@ -189,15 +194,38 @@ export class MemberDiscovery {
       connection.answeredAtMs = this.#time.nowMs();
       if (connection.isGiven) this.#clusterId = clusterId;
       if (clusterId !== this.#clusterId) continue;
-      const before = textsOf(this.#addresses);
-      this.#addresses = addressesIn(list, connection.endpoint, "voters");
-      this.#learners = addressesIn(list, connection.endpoint, "learners");
-      this.#connections.keepLearnt(this.#addresses);
-      const after = textsOf(this.#addresses);
-      if (after.join() !== before.join()) this.#onChange?.(after);
+      await this.#use(list, connection);
       return true;
     }
     return false;
+  }
+
+  async #use(list: MemberListResponse, connection: EndpointConnection): Promise<void> {
+    const { endpoint: called } = connection;
+    const number = (this.#listCount += 1);
+    const check = this.#routes.getOrInsertComputed(
+      connection,
+      () => new RouteCheck(called, (to) => this.#stateAt(to, connection)),
+    );
+    const origin = { called, answering: list.header?.memberId, route: await check.routeTo(list) };
+    if (number < this.#usedList) return;
+    this.#usedList = number;
+    const before = textsOf(this.#addresses);
+    const known = [...this.#addresses, ...this.#learners];
+    this.#addresses = addressesIn(list, origin, "voters", known);
+    this.#learners = addressesIn(list, origin, "learners", known);
+    this.#connections.keepLearnt(this.#addresses);
+    const after = textsOf(this.#addresses);
+    if (after.join() !== before.join()) this.#onChange?.(after);
+  }
+
+  /** Any other address than that of `open` gets a connection for this question alone. */
+  async #stateAt(to: Endpoint, open: EndpointConnection): Promise<StoreState | undefined> {
+    if (this.#closing.signal.aborted || to.tls !== open.endpoint.tls) return undefined;
+    const connection = to === open.endpoint ? open : this.#connections.prepare(to);
+    const facts = await askCluster(connection.transport, this.#closing.signal);
+    if (connection !== open) connection.close().catch(() => undefined);
+    return facts.ok ? facts.state : undefined;
   }
 
   /** Uses the addresses of the list that answer with the right cluster ID. */

@@ -140,7 +140,7 @@ test.each(rows)(
   "the method for %s is a %s, with its arguments and its timeout: %#",
   inNetwork(async (net, method, kind, call, request) => {
     const hasHeader = !/^(Health|Membership)/.test(method);
-    const members = [{ ...api.newMember(), clientUrls: ["http://learnt:2379"] }];
+    const members = [{ ...api.newMember(), id: 99n, clientUrls: ["http://learnt:2379"] }];
     const own = { ...header, clusterId: 1n as never };
     net.serve("given learnt", ({ method: name }) =>
       answer(

@@ -23,6 +23,7 @@ import { readClusterStatus } from "./cluster-status.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { codeOfMessage } from "./errors.ts";
 import { decoded, healthRead, statusAt, statusEndpoints } from "./etcd-status.ts";
+import { withUsableUrls } from "./member-urls.ts";
 import { throwIfAborted } from "./signals.ts";
 import { StatusCalls } from "./status-calls.ts";
 
@@ -72,22 +73,28 @@ async function readAt(calls: StatusCalls, to: Endpoint, id: MemberId, version: s
 async function askDirectly(
   calls: StatusCalls,
   clusterId: ClusterId,
+  members: readonly MemberHealth[],
   asked: readonly MemberHealth[],
 ): Promise<Map<MemberId, Presence>> {
-  const all = calls.endpoints.flatMap((from) => statusEndpoints(from, asked));
   const found = new Map<MemberId, Presence>();
   if (asked.length === 0) return found;
   await new Promise<unknown>((resolve) => {
-    const questions = [...new Map(all.map((to) => [to.text, to])).values()].map(async (to) => {
+    const ask = async (to: Endpoint): Promise<void> => {
       const status = await statusAt(calls, to, clusterId);
       const id = asked.find((row) => row.id === status?.header?.memberId)?.id;
       if (status === undefined || id === undefined) return;
       const presence = await readAt(calls, to, id, status.version);
       if (presence !== undefined && found.get(id)?.kind !== "serves") found.set(id, presence);
       if (asked.every((row) => found.get(row.id)?.kind === "serves")) resolve(undefined);
-    });
+    };
+    const questions = new Map(calls.endpoints.map((to) => [to.text, ask(to)]));
+    const askListed = async (from: Endpoint): Promise<unknown> => {
+      const rows = (await withUsableUrls(calls, from, members)).filter((row) => asked.some(({ id }) => id === row.id));
+      const listed = statusEndpoints(from, rows).map((to) => questions.getOrInsertComputed(to.text, () => ask(to)));
+      return await Promise.allSettled(listed);
+    };
     // A question that fails proves nothing, so the status decides about its member.
-    Promise.allSettled(questions).then(resolve, resolve);
+    Promise.allSettled([...questions.values(), ...calls.endpoints.map(askListed)]).then(resolve, resolve);
   });
   return new Map(found);
 }
@@ -118,7 +125,9 @@ export async function takeRollCall(
   const calls = new StatusCalls(caller, request, caller.nowMs() + (request.timeoutMs ?? caller.timeoutMs));
   // Only for members of etcd can the direct answer overrule the status.
   const candidates = first.members.filter((row) => isAsked(row) && (row.state === "healthy" || row.isForeign));
-  const direct = await askDirectly(calls, first.header.clusterId, candidates).finally(() => calls.close());
+  const direct = await askDirectly(calls, first.header.clusterId, first.members, candidates).finally(() =>
+    calls.close(),
+  );
   throwIfAborted(request.signal);
   const endMs = Math.max(settledMs, caller.nowMs()) + looksMs;
   // A follower can pass on one late answer of its leader, so two looks in a row must agree.

@@ -1,10 +1,11 @@
 /** Finds addresses that lead nowhere or to another cluster, and members that disagree. */
 import { connectionFaultOf, timelinesToKeep, waitsForVote } from "@quorate/api";
 import { callFailureOf, hexId, noMember } from "@quorate/base";
+import { parseAdvertised } from "@quorate/client";
 import type { RuleContext } from "./rule-context.ts";
 import { repairNames } from "./connection-rules.ts";
 import { critical, type Finding, groupsOf, type Step, warning } from "./finding.ts";
-import { addressOf, endpointsIn, type ObservedMember, processesIn, startOf } from "./observation.ts";
+import { addressOf, type ObservedMember, processesIn, startOf } from "./observation.ts";
 import type { EndpointView } from "./prober.ts";
 import { groupsByRevision } from "./revision-conflicts.ts";
 
@@ -166,7 +167,7 @@ function addressFindings({ observation }: RuleContext): Finding[] {
   const advertised = new Set<EndpointView>();
   for (const member of members) {
     const { label, clientUrls, peers, state } = member;
-    const addresses = new Set(endpointsIn(clientUrls).map(addressOf));
+    const addresses = new Set(parseAdvertised(clientUrls).map(addressOf));
     const own = views.filter(({ endpoint }) => addresses.has(addressOf(endpoint)));
     for (const view of own) advertised.add(view);
     if (state !== "healthy") continue;

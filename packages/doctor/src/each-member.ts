@@ -45,10 +45,12 @@ export function mayConnect(url: string, { endpoints, tls, user, metadata }: Call
  * Returns the response of one member, or why it is missing. The given endpoints count too, because this machine may not
  * reach the advertised URLs.
  *
+ * @param ownUrls the result of `findUsableUrls`.
  * @throws KvError for a denial.
  */
 export async function askMember<Response extends WithHeader>(
   { id, clientUrls }: MemberHealth,
+  ownUrls: ReadonlySet<string>,
   options: CallerOptions,
   request: MemberRequest<Response>,
 ): Promise<Response | string> {
@@ -63,10 +65,12 @@ export async function askMember<Response extends WithHeader>(
     };
     return askEndpoints({ ...options, endpoints }, { ...request, send });
   };
-  const usable = clientUrls.filter((url) => mayConnect(url, options));
-  const advertised = usable.length === 0 ? "it advertises no URL with TLS" : await askAt(usable);
+  const secure = clientUrls.filter((url) => mayConnect(url, options));
+  const usable = secure.filter((url) => ownUrls.has(url));
+  const lack = secure.length === 0 ? "it advertises no URL with TLS" : `${secure.join()} may lead to another store`;
+  const advertised = usable.length === 0 ? lack : await askAt(usable);
   if (typeof advertised !== "string") return advertised;
-  const others = options.endpoints.filter((endpoint) => !clientUrls.some((url) => url.endsWith(endpoint)));
+  const others = options.endpoints.filter((endpoint) => !usable.some((url) => url.endsWith(endpoint)));
   const given = await Promise.all(others.map((endpoint) => askAt([endpoint])));
   return given.find((result) => typeof result !== "string") ?? advertised;
 }

@@ -8,12 +8,15 @@ import {
   newMemberHealth,
 } from "@quorate/api";
 import { hexId, noMember } from "@quorate/base";
-import { type Endpoint, parseEndpoint } from "@quorate/client";
+import { type Endpoint, parseAdvertised } from "@quorate/client";
 import { groupsOf } from "./finding.ts";
 import type { HttpProbeResult } from "./http-probe.ts";
-import type { EndpointProber, EndpointView } from "./prober.ts";
+import { type EndpointProber, type EndpointView, startOf } from "./prober.ts";
 import { QuestionRound } from "./round.ts";
 import type { PortTrust } from "./trust-probe.ts";
+import { withoutTwins } from "./twin-views.ts";
+
+export { startOf };
 
 export interface ObservedMember extends MemberHealth {
   /** The name, or the ID if it has none. */
@@ -39,18 +42,6 @@ export interface Observation {
   readonly status: ClusterStatusResponse;
 }
 
-export function endpointsIn(urls: readonly string[]): Endpoint[] {
-  return [...new Set(urls)].flatMap((url) => {
-    try {
-      const endpoint = parseEndpoint(url);
-      // A socket file is on another machine.
-      return endpoint.unix ? [] : [endpoint];
-    } catch {
-      return [];
-    }
-  });
-}
-
 export const addressOf = ({ tls, host, port }: Endpoint): string => `${tls} ${host} ${port}`;
 
 export const hasLeader = ({ status, metrics }: EndpointView): boolean =>
@@ -59,9 +50,6 @@ export const hasLeader = ({ status, metrics }: EndpointView): boolean =>
 /** etcd does not try new connections for doctor. */
 export const checksConnections = (view: EndpointView | undefined): boolean =>
   (view?.health?.connections.length ?? 0) > 0;
-
-export const startOf = (view: EndpointView | undefined): number | undefined =>
-  view?.metrics?.value("process_start_time_seconds");
 
 /** Very high if the start of the process is unknown. */
 export const ageSecondsOf = ({ wallMs }: Observation, view: EndpointView | undefined): number =>
@@ -112,10 +100,10 @@ function askListed(
   const listed = ownOf(seeds, clusterId).flatMap<Pick<MemberHealth, "peerUrls" | "clientUrls">>(
     ({ members, health }) => members ?? health?.members ?? [],
   );
-  for (const endpoint of endpointsIn(listed.flatMap(({ peerUrls }) => peerUrls)))
+  for (const endpoint of parseAdvertised(listed.flatMap(({ peerUrls }) => peerUrls)))
     round.knock(endpoint).catch(() => undefined);
   return Promise.all(
-    endpointsIn(listed.flatMap(({ clientUrls }) => clientUrls))
+    parseAdvertised(listed.flatMap(({ clientUrls }) => clientUrls))
       .filter((endpoint) => !known.has(addressOf(endpoint)))
       .map((endpoint) => round.view(endpoint, clusterId)),
   );
@@ -154,7 +142,8 @@ export async function observeCluster(
   askListed(round, earlier, followedId ?? clusterOf(earlier)).catch(() => undefined);
   const [given, others] = await Promise.all([asked, askedLearnt]);
   const clusterId = followedId ?? clusterOf(given);
-  const views = [...given, ...others, ...(await askListed(round, [...given, ...others], clusterId))];
+  const advertised = await askListed(round, [...given, ...others], clusterId);
+  const views = [...given, ...withoutTwins(given, [...others, ...advertised])];
   const own = ownOf(views, clusterId);
   const sorted = own.toSorted((a, b) => usefulness(b) - usefulness(a));
   const hasQuorum = own.some(reachesQuorum);
@@ -176,14 +165,14 @@ export async function observeCluster(
       const isHashed = hashTimeoutMs !== undefined && view !== undefined && reachesQuorum(view) && revisions.length > 1;
       const [peers, hash] = await Promise.all([
         Promise.all(
-          endpointsIn(member.peerUrls).map(async (endpoint) => ({
+          parseAdvertised(member.peerUrls).map(async (endpoint) => ({
             url: endpoint.text,
             ...(await round.knock(endpoint)),
           })),
         ),
         isHashed ? prober.hash(view, Math.min(...revisions), hashTimeoutMs + extraHashMs(view)) : undefined,
       ]);
-      const prompt = endpointsIn(peers.flatMap(({ url, late }) => (late === undefined ? url : [])));
+      const prompt = parseAdvertised(peers.flatMap(({ url, late }) => (late === undefined ? url : [])));
       const secure = own.every(checksConnections) ? undefined : prompt.find(({ tls }) => tls);
       const trust = secure && (await prober.trust(secure));
       const lag = {

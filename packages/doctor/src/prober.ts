@@ -84,6 +84,9 @@ export interface EndpointView {
   readonly clockAheadMs: HttpProbeResult["clockAheadMs"];
 }
 
+export const startOf = (view: EndpointView | undefined): number | undefined =>
+  view?.metrics?.value("process_start_time_seconds");
+
 /** What an address has told about itself. */
 interface Identified extends Pick<EndpointView, "status" | "isDenied"> {
   /** The last answer to a request for the status. */

@@ -223,11 +223,8 @@ test("a proxy looks for members at its interval, also after a search has failed,
     hourly[round - 1]?.();
     await vi.waitFor(() => expect([search.mock.calls.length, hourly.length]).toEqual([round, round + 1]), soon);
   }
-  expect(logged).toContainEqual({
-    level: "info",
-    message: "using the members of the cluster",
-    endpoints: [expect.stringContaining(url.slice(7))],
-  });
+  const line = { level: "info", message: "using the members of the cluster", endpoints: [url] };
+  await vi.waitFor(() => expect(logged).toContainEqual(line), soon);
 });
 
 test("a proxy that cannot reach its cluster starts, and says so at once", async () => {

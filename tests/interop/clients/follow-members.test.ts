@@ -1,7 +1,7 @@
 /** The client library keeps working while all members of a cluster are replaced, with Quorate and with real etcd. */
 import { Client, prefixEnd } from "@quorate/client";
 import { afterEach, expect, test } from "vitest";
-import { pause, realBinary, scaled, Scope, ServerCluster, waitFor } from "../../support/index.ts";
+import { pause, realBinary, scaled, Scope, ServerCluster, startFront, waitFor } from "../../support/index.ts";
 import { haveCtl, quickMemberChanges, replaceMember } from "../etcd/support.ts";
 
 const scope = new Scope();
@@ -72,5 +72,23 @@ test.skipIf(!haveCtl).each(programs)(
     expect(written.filter((revision) => !seenOnce.has(revision))).toEqual([]);
     await client.close();
     expect(await watching).toBeUndefined();
+  },
+);
+
+test.skipIf(!haveCtl).each(programs)(
+  "a client behind a balancer that knows only the first members of $program outlasts their replacement",
+  async ({ program }) => {
+    const cluster = await ServerCluster.start(scope, { program, flags: [quickMemberChanges] });
+    const original = [...cluster.members];
+    const front = await startFront(scope, { program: "gateway", of: "etcd-3.6", endpoints: cluster.endpoints });
+    const client = new Client({ endpoints: [front.address] });
+    scope.defer(() => client.close());
+    const put = () => waitFor("a put", () => client.put({ key: Buffer.from("k") }));
+    await put();
+    for (const member of original) {
+      await replaceMember(cluster, member);
+      await put();
+    }
+    expect(client.endpoints.length).toBeGreaterThan(1);
   },
 );

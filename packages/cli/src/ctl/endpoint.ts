@@ -1,7 +1,7 @@
 /** The commands endpoint health, endpoint status, endpoint hashkv and move-leader. */
 import { durationText, errorText, noMember } from "@quorate/base";
-import { KvError } from "@quorate/api";
-import { ClientError, type Client } from "@quorate/client";
+import { KvError, type Member } from "@quorate/api";
+import { ClientError, type Client, findForeignUrls } from "@quorate/client";
 import { CommandError, Exit } from "../io.ts";
 import { hashPrintout, healthPrintout, moveLeaderPrintout, statusPrintout } from "../print/cluster-printouts.ts";
 import type { EndpointHash, EndpointStatus, EndpointHealth } from "../print/rows.ts";
@@ -16,9 +16,21 @@ export const clusterOption = ["cluster", "bool", "false", "Use the client URLs o
 /** Returns the endpoints of the command line, or with `--cluster` the client URLs of all members. */
 export async function selectedEndpoints(c: ContextWith<typeof clusterOption>): Promise<readonly string[]> {
   if (!c.options.cluster) return c.endpoints;
+  const members = await listedMembers(c);
+  const urls = members.flatMap(({ clientUrls }) => clientUrls);
+  const foreign = await findForeignUrls(await c.callerOptions(), members);
+  if (foreign === undefined) return urls;
+  if (members.length === 1) return [...new Set(urls.map((url) => (foreign.urls.includes(url) ? foreign.called : url)))];
+  throw new CommandError(
+    Exit.error,
+    `the members advertise ${foreign.urls.join()}, but from this machine another store answers there`,
+    "Nothing was done. Leave out --cluster, and give the address of each member in --endpoints.",
+  );
+}
+
+async function listedMembers(c: Context): Promise<readonly Member[]> {
   try {
-    const list = await (await c.client()).memberList();
-    return list.members.flatMap((member) => member.clientUrls);
+    return (await (await c.client()).memberList()).members;
   } catch (error) {
     const message = `failed to fetch endpoints from etcd cluster member list: ${failureText(error)}`;
     throw new CommandError(Exit.error, message, isCallFailure(error) ? error.explanation : undefined);

@@ -1,6 +1,7 @@
 /** The command make-mirror: copies keys to another cluster, and then all their changes. */
+import type { StatusResponse } from "@quorate/api";
 import { cleanSetting, escapeControls, settingItems } from "@quorate/base";
-import type { Client } from "@quorate/client";
+import { type Client, matchStores } from "@quorate/client";
 import { textToBytes } from "../byte-text.ts";
 import { CommandError, Exit } from "../io.ts";
 import { defineCommand } from "../tool.ts";
@@ -31,6 +32,10 @@ async function refuseCircle(source: Client, destination: Client, prefix: string,
       .sort()
       .join();
   if (from.header?.clusterId !== to.header?.clusterId || urlsOf(from) !== urlsOf(to)) return;
+  // Two stores with equal flags have equal lists too.
+  const stateOf = (client: Client): Promise<StatusResponse | undefined> => client.status().catch(() => undefined);
+  const [before, there, after] = [await stateOf(source), await stateOf(destination), await stateOf(source)];
+  if (before !== undefined && matchStores(before, there, after) === "twin") return;
   throw new CommandError(
     Exit.badArgs,
     "the destination is the same cluster, so the mirror would copy its own writes",

@@ -37,6 +37,7 @@ import type { RequestOptions } from "../calling/options.ts";
 import { readClusterStatus } from "../cluster-status.ts";
 import { ClientError, isTemporary } from "../errors.ts";
 import { statusEndpoints } from "../etcd-status.ts";
+import { withUsableUrls } from "../member-urls.ts";
 import { throwIfAborted } from "../signals.ts";
 import { StatusCalls } from "../status-calls.ts";
 
@@ -252,10 +253,8 @@ export class SingleSteps {
     try {
       const [from] = calls.endpoints;
       if (transferee === undefined || from === undefined) return;
-      for (const to of statusEndpoints(
-        from,
-        members.filter(({ id }) => id === leader),
-      ).reverse()) {
+      const rows = (await withUsableUrls(calls, from, members)).filter(({ id }) => id === leader);
+      for (const to of statusEndpoints(from, rows).reverse()) {
         if (
           (await calls.send(to, MaintenanceMethods.moveLeader, encodeMoveLeaderRequest({ targetId: transferee.id }))).ok
         )

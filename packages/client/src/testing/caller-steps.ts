@@ -7,7 +7,7 @@ import {
   newResponseHeader,
   encodeAuthenticateResponse,
 } from "@quorate/api";
-import { toClusterId } from "@quorate/base";
+import { type MemberId, toClusterId, toMemberId } from "@quorate/base";
 import { type Mock, vi } from "vitest";
 import type { Caller } from "../caller.ts";
 import type { CallerRequest } from "../calling/options.ts";
@@ -34,10 +34,11 @@ export function serveTokens(net: TestNetwork): void {
 
 /** Starts servers of one cluster. All of them list the addresses in `urls`, which the test may change. */
 export function serveCluster(net: TestNetwork, hosts: string, { id = 7, raftIndex = 100 } = {}): string[] {
-  const header = { ...newResponseHeader(), clusterId: toClusterId(BigInt(id)), revision: 10 };
+  const idOf = (host: string): MemberId => toMemberId(BigInt(hosts.split(" ").indexOf(host) + 1 || 99));
   const urls = hosts.split(" ").map((host) => `http://${host}:2379`);
-  net.serve(hosts, ({ method: name }) => {
-    const members = urls.map((url) => ({ ...newMember(), clientUrls: [url] }));
+  net.serve(hosts, ({ method: name, host }) => {
+    const header = { ...newResponseHeader(), clusterId: toClusterId(BigInt(id)), memberId: idOf(host), revision: 10 };
+    const members = urls.map((url) => ({ ...newMember(), id: idOf(url.slice(7, -5)), clientUrls: [url] }));
     if (name === "Cluster/MemberList") return answer(encodeMemberListResponse({ header, members }));
     return answer(name === "KV/Txn" ? encodeTxnResponse({ header }) : encodeStatusResponse({ header, raftIndex }));
   });

@@ -205,9 +205,9 @@ test(
 );
 
 test.each([
-  ["the same IDs", {}, /^the members are on different timelines/],
-  ["other IDs", { initialClusterToken: "other" }, /^m1 has started or restarted since$/],
-])("a member of another timeline with %s at a listed URL does not name an author", (_, overrides, reason) =>
+  ["the same IDs", {}],
+  ["other IDs", { initialClusterToken: "other" }],
+])("a member of another timeline with %s at a listed URL does not name an author", (_, overrides) =>
   withMember(async (members) => {
     const { net, cluster } = members;
     await put(net.client());
@@ -220,6 +220,10 @@ test.each([
     cluster.node("m1").member = undefined;
     await members.restore((etcd) => etcd.client.put({ key }), overrides);
     expect(await authorsOf(members, [2])).toEqual(["127.0.0.1 at m1"]);
-    expect(await authorsOf(members, [2], at("old"))).toEqual([expect.stringMatching(reason)]);
+    expect(await authorsOf(members, [2], at("old"))).toEqual(["m1 has started or restarted since"]);
+    const both = { endpoints: [...at("old").endpoints, ...at("m1").endpoints] };
+    expect(await authorsOf(members, [2], both)).toEqual([
+      expect.stringMatching(/^the members are on different timelines/),
+    ]);
   })(),
 );

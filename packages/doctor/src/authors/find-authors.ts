@@ -7,7 +7,7 @@ import {
   revisionsPerAuthorsRequestMax,
 } from "@quorate/api";
 import { errorText, hexId } from "@quorate/base";
-import type { CallerOptions, Client } from "@quorate/client";
+import { type CallerOptions, type Client, findUsableUrls } from "@quorate/client";
 import type { Authorship } from "../finding.ts";
 import { askEndpoints, askMember, isDenial, type MemberRequest } from "../each-member.ts";
 import { type AuthorsAnswer, type AuthorsAnswers, authorshipOf, unknownAuthor } from "./authorship.ts";
@@ -48,11 +48,12 @@ async function askAll(
   request: MemberRequest<AuthorsResponse>,
 ): Promise<AuthorsAnswers | string> {
   const status = await client.clusterStatus({ signal: request.signal });
+  const ownUrls = await findUsableUrls({ ...options, endpoints: client.endpoints }, status.members);
   const ofEndpoints = options.endpoints.map(async (name): Promise<AuthorsAnswer> => {
     return { name, response: await askEndpoints({ ...options, endpoints: [name] }, request).catch(denialText) };
   });
   const ofMembers = status.members.map(async (member): Promise<AuthorsAnswer> => {
-    const response = await askMember(member, options, request).catch(denialText);
+    const response = await askMember(member, ownUrls, options, request).catch(denialText);
     const isForeign = typeof response !== "string" && response.header?.clusterId !== status.header?.clusterId;
     return {
       name: member.name || hexId(member.id),

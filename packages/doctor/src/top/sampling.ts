@@ -1,7 +1,7 @@
 /** Asks all members at the same time what their clients do. */
 import { decodeTrafficResponse, encodeTrafficRequest, TrafficMethods, type TrafficResponse } from "@quorate/api";
 import { hexId } from "@quorate/base";
-import type { CallerOptions, Client } from "@quorate/client";
+import { type CallerOptions, type Client, findUsableUrls } from "@quorate/client";
 import { askMember, type MemberRequest } from "../each-member.ts";
 import type { Top } from "../finding.ts";
 import { sumTraffic } from "./sum.ts";
@@ -29,10 +29,11 @@ const sampleRequest = ({ durationMs, signal }: SampleOptions): MemberRequest<Tra
  */
 export async function sampleCluster(client: Client, options: CallerOptions, wanted: SampleOptions): Promise<Top> {
   const { members } = await client.clusterStatus({ signal: wanted.signal });
+  const ownUrls = await findUsableUrls({ ...options, endpoints: client.endpoints }, members);
   const results = await Promise.all(
     members.map(async (one) => ({
       member: one.name || hexId(one.id),
-      result: await askMember(one, options, sampleRequest(wanted)),
+      result: await askMember(one, ownUrls, options, sampleRequest(wanted)),
     })),
   );
   results.sort((a, b) => a.member.localeCompare(b.member, "en", { numeric: true }));

@@ -44,6 +44,6 @@ test.each([
     isSame: async () => false,
   };
   const search = { domain: "d", serviceName: "", name: "m", peerUrls: ["http://a:1"] };
-  const text = await clusterFromSrv(search, tools).catch(({ message }) => message);
+  const text = await clusterFromSrv(search, tools).catch(String);
   expect(result.includes("=") ? [text] : text).toContain(result);
 });
