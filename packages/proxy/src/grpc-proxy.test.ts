@@ -216,15 +216,17 @@ test("a proxy looks for members at its interval, also after a search has failed,
   const members = answeringMembers();
   const url = `http://${await freeAddress()}`;
   members.handlers[ClusterMethods.memberList] = (call) =>
-    call.answer({ header: { ...headerAt(1), clusterId: 1n }, members: [{ id: 1n, name: "m", clientUrls: [url] }] });
+    call.answer({
+      header: { ...headerAt(1), clusterId: 1n, memberId: 1n },
+      members: [{ id: 1n, name: "m", clientUrls: [url] }],
+    });
   const { hourly, logged } = await start({ syncIntervalMs: 3_600_000, endpoints: [url] }, members);
   const search = vi.spyOn(Caller.prototype, "findMembers").mockRejectedValueOnce(new Error("no member answers"));
   for (let round = 1; round <= 2; round++) {
     hourly[round - 1]?.();
     await vi.waitFor(() => expect([search.mock.calls.length, hourly.length]).toEqual([round, round + 1]), soon);
   }
-  const line = { level: "info", message: "using the members of the cluster", endpoints: [url] };
-  await vi.waitFor(() => expect(logged).toContainEqual(line), soon);
+  expect(logged).toContainEqual({ level: "info", message: "using the members of the cluster", endpoints: [url] });
 });
 
 test("a proxy that cannot reach its cluster starts, and says so at once", async () => {
