@@ -121,7 +121,10 @@ test("undo skips a key whose lease ends after the preview", async () => {
 });
 
 test("a search for deletions whose end the member does not confirm is incomplete", async () => {
-  const old = Object.assign(clientOf(scope, [{ clientUrl: endpoints[0] }]), { requestProgress: () => undefined });
+  const old = Object.assign(clientOf(scope, [{ clientUrl: endpoints[0] }]), {
+    requestProgress: () => undefined,
+    clusterStatus: () => Promise.reject(new Error("etcd lacks this method")),
+  });
   expect(await lastDeletions(old, [{ key: Buffer.from("never") }], 100)).toMatchObject({
     deletions: [],
     isComplete: false,
