@@ -217,6 +217,24 @@ describe("the guard of the cluster", () => {
     }),
   );
 
+  test.each([
+    [3, "b"],
+    [Infinity, "a"],
+  ])(
+    "if a restored cluster has the only endpoint, and the old member misses %d questions, the next call goes to %s",
+    inNetwork(async (net, missed, host) => {
+      serveCluster(net, "a b");
+      const caller = guarded(net, { endpoints: ["a"], followMembers: true, timeoutMs: 20_000 });
+      await call(caller);
+      await net.sleep(1);
+      let left = missed;
+      net.on("Maintenance/Status", (one) => (one.host === "b" && left-- > 0 ? hang() : undefined));
+      restart(net, "a", { id: 8, raftIndex: 1 });
+      await call(caller);
+      expect(hostsOf(net)).toBe(`a${host}`);
+    }),
+  );
+
   test(
     "a client does not change to a restored cluster at a minority of its endpoints, or at ones that it has never used",
     inNetwork(async (net) => {

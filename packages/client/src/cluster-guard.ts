@@ -47,6 +47,8 @@ const askTimeoutMs = 2000;
 const firstEntries = 3;
 /** Endpoints that do not answer within this time have no vote. */
 const voteMs = 1000;
+/** A member of the old cluster may only be slow. It gets this time, before the client leaves that cluster. */
+const oldClusterMs = 8000;
 
 export const notSent = (message: string, status: number = Status.unavailable): Failure => ({
   ok: false,
@@ -140,39 +142,49 @@ export class ClusterGuard {
     const votesFor = ({ id }: ClusterFacts): number => given.filter(({ text }) => answers.get(text)?.id === id).length;
     const hasMajority = (one: ClusterFacts): boolean => votesFor(one) * 2 > given.length;
     if (old === undefined) {
-      await this.#collect(given, answers, () => [...answers.values()].some(hasMajority));
+      await this.#collect(given, answers, () => [...answers.values()].some(hasMajority), voteMs);
       const inOrder = given.flatMap(({ text }) => answers.get(text) ?? []).filter(({ id }) => id !== 0n);
       this.#id = (inOrder.sort((a, b) => votesFor(b) - votesFor(a))[0] ?? facts).id;
       return;
     }
     const isOldAlive = (): boolean => [...answers.values()].some(({ id }) => id === old);
-    await this.#collect([...given, ...this.#owner.learnt()], answers, isOldAlive);
+    await this.#collect([...given, ...this.#owner.learnt()], answers, isOldAlive, oldClusterMs);
     this.#isReplaced = !isOldAlive() && hasMajority(facts);
     if (this.#isReplaced && facts.mayBeRestored) this.#id = facts.id;
   }
 
-  /** Asks the endpoints that are not in `answers`, until `isDecided` or for `voteMs`. */
+  /** Asks the endpoints that are not in `answers`, until `isDecided` or for `waitMs`. A silent one is asked again. */
   async #collect(
     endpoints: readonly Endpoint[],
     answers: Map<string, ClusterFacts>,
     isDecided: () => boolean,
+    waitMs: number,
   ): Promise<void> {
     if (isDecided() || this.#owner.closing.aborted) return;
     const done = new AbortController();
     const { signal, release } = firstOf(done.signal, this.#owner.closing);
     expectManyListeners(signal);
-    const timer = this.#owner.time.after(voteMs, () => done.abort());
+    const timer = this.#owner.time.after(waitMs, () => done.abort());
     const others = endpoints.filter(({ text }) => !answers.has(text));
     await Promise.all(
       others.map(async (endpoint) => {
-        const transport = this.#owner.connect(endpoint);
-        const facts = await askCluster(transport, signal);
-        transport.close().catch(() => undefined);
+        const facts = await this.#askWhileSilent(endpoint, signal);
         if (facts.ok) answers.set(endpoint.text, facts);
         if (isDecided()) done.abort();
       }),
     );
     timer.cancel();
     release();
+  }
+
+  async #askWhileSilent(endpoint: Endpoint, signal: AbortSignal): Promise<ClusterFacts | Failure> {
+    const { time } = this.#owner;
+    for (;;) {
+      const startedMs = time.nowMs();
+      const transport = this.#owner.connect(endpoint);
+      const facts = await askCluster(transport, signal);
+      transport.close().catch(() => undefined);
+      if (facts.ok || signal.aborted || time.nowMs() - startedMs < voteMs) return facts;
+    }
   }
 }
