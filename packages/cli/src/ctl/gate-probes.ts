@@ -10,7 +10,7 @@ import {
   type RollCall,
   type Transport,
 } from "@quorate/client";
-import { endpointsIn } from "./endpoints-in.ts";
+import { validEndpoints } from "./valid-endpoints.ts";
 import { type EndpointReply, refusalsOf } from "./gate-refusals.ts";
 
 /** A silent endpoint delays the gate by at most this time. Silence is no refusal. */
@@ -77,7 +77,7 @@ export class EndpointProbes {
     const replies = [...this.#replies];
     if (!replies.some((reply) => "cause" in reply)) return new Map();
     const urls = rollCall.status.members.flatMap(({ clientUrls, peerUrls }) => [...clientUrls, ...peerUrls]);
-    const addresses = await this.#addressesOf([...replies.map(({ endpoint }) => endpoint), ...endpointsIn(urls)]);
+    const addresses = await this.#addressesOf([...replies.map(({ endpoint }) => endpoint), ...validEndpoints(urls)]);
     return refusalsOf({ ...rollCall, replies, addresses });
   }
 

@@ -10,7 +10,7 @@
 import type { MemberHealth } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
 import type { Endpoint, RollCall } from "@quorate/client";
-import { endpointsIn } from "./endpoints-in.ts";
+import { validEndpoints } from "./valid-endpoints.ts";
 
 /** What an endpoint has done with one read. `no-user`: the member has found no user in the call. */
 export type EndpointReply =
@@ -27,12 +27,12 @@ function memberAt(endpoint: Endpoint, { status, presence, addresses }: RefusalFa
   const namesOf = ({ host }: Endpoint): string[] => [host.toLowerCase(), ...(addresses.get(host) ?? [])];
   const isOnHost = (other: Endpoint): boolean => namesOf(other).some((name) => namesOf(endpoint).includes(name));
   const advertising = status.members.filter(({ clientUrls }) =>
-    endpointsIn(clientUrls).some((url) => isOnHost(url) && url.port === endpoint.port),
+    validEndpoints(clientUrls).some((url) => isOnHost(url) && url.port === endpoint.port),
   );
   if (advertising.length > 0) return advertising.length === 1 ? advertising[0] : undefined;
   // A member that listens only on loopback may advertise that too. Then only its peer URL shows its machine.
   const [only, other] = status.members.filter((row) =>
-    endpointsIn([...row.clientUrls, ...row.peerUrls]).some(isOnHost),
+    validEndpoints([...row.clientUrls, ...row.peerUrls]).some(isOnHost),
   );
   // If the member serves this client at another port, the endpoint may belong to another program.
   return only === undefined || other !== undefined || presence.get(only.id)?.kind === "serves" ? undefined : only;

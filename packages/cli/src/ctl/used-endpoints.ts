@@ -4,7 +4,7 @@ import type { Endpoint } from "@quorate/client";
 import type { CommandShape } from "../tool-shape.ts";
 import type { Context, ContextWith } from "./context.ts";
 import { type clusterOption, selectedEndpoints } from "./endpoint.ts";
-import { endpointsIn } from "./endpoints-in.ts";
+import { validEndpoints } from "./valid-endpoints.ts";
 
 /** The scheme does not count, because the flags for TLS decide it for an endpoint without one. */
 const addressOf = ({ host, port }: Endpoint): string =>
@@ -13,8 +13,8 @@ const addressOf = ({ host, port }: Endpoint): string =>
 /** Tells whether each item of `word` is among `used`. */
 function namesEndpoints(word: string, used: readonly string[]): boolean {
   const items = settingItems(cleanSetting(word));
-  const addresses = endpointsIn(used).map(addressOf);
-  return endpointsIn(items).filter((one) => addresses.includes(addressOf(one))).length === items.length;
+  const addresses = validEndpoints(used).map(addressOf);
+  return validEndpoints(items).filter((one) => addresses.includes(addressOf(one))).length === items.length;
 }
 
 export async function usesEndpointAnyway(c: Context, { path }: CommandShape, word: string): Promise<boolean> {

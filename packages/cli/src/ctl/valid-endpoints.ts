@@ -1,7 +1,7 @@
 import { type Endpoint, EndpointError, parseEndpoint } from "@quorate/client";
 
 /** Leaves out the texts that are no endpoints. */
-export const endpointsIn = (texts: readonly string[]): Endpoint[] =>
+export const validEndpoints = (texts: readonly string[]): Endpoint[] =>
   texts.flatMap((text) => {
     try {
       return parseEndpoint(text);
