@@ -1,4 +1,4 @@
-import { ClusterMethods, encodeMemberListResponse, newMember } from "@quorate/api";
+import { ClusterMethods, encodeMemberListResponse, MaintenanceMethods, newMember } from "@quorate/api";
 import { MemoryDisk } from "@quorate/base/testing";
 import { fakeConnect } from "@quorate/client/testing";
 import { expect, test } from "vitest";
@@ -68,7 +68,7 @@ test.each([
 test("with --cluster, a further word that names no member is refused", async () => {
   expect(await ctl("endpoint health --cluster c:2379")).toMatchObject({
     code: 128,
-    calls: [ClusterMethods.memberList],
+    calls: [ClusterMethods.memberList, MaintenanceMethods.status],
   });
 });
 
