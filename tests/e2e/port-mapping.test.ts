@@ -78,6 +78,12 @@ describe.runIf(canHaveOwnNetwork && etcd !== undefined)("a store behind a port m
     expect(await keysAt(published)).toEqual(
       expect.arrayContaining([`after ${gateway}`, `after ${proxy}`, `before ${gateway}`, `before ${proxy}`, "client"]),
     );
+    if (program === "Quorate") {
+      await said(published, "compaction", "3");
+      const { stderr } = await run(published, "get", "client", "--rev=2");
+      expect(stderr).toContain(`--endpoints ${published}`);
+      expect(stderr).not.toContain(":2379");
+    }
     host.spawn(quoratectl, `--endpoints=${published}`, "make-mirror", local);
     await expect.poll(() => keysAt(local), { timeout: 20_000 }).toContain("client");
   });

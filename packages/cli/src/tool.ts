@@ -41,7 +41,7 @@ export interface Tool<C, Rows extends readonly OptionRow[] = []> extends Omit<To
   /** Tells whether the command does what a word after its last argument asks for, also without that word. */
   usesAnyway?(context: C, command: CommandShape, word: string): Promise<boolean>;
   /** Changes the explanation of an error before it is printed. */
-  adapt?(context: C, explanation: string | undefined): string | undefined;
+  adapt?(context: C, explanation: string | undefined): Promise<string | undefined>;
   /** Closes everything that `prepare` and the command opened. */
   release(context: C): Promise<void>;
 }
@@ -120,7 +120,11 @@ async function runCommand<C, Rows extends readonly OptionRow[]>(
     if (!(error instanceof CommandError)) throw error;
     const explanation =
       error.explanation ?? (error.exitCode === Exit.badArgs ? strayValueAdvice(lineWords) : undefined);
-    throw new CommandError(error.exitCode, error.message, tool.adapt ? tool.adapt(context, explanation) : explanation);
+    throw new CommandError(
+      error.exitCode,
+      error.message,
+      tool.adapt ? await tool.adapt(context, explanation) : explanation,
+    );
   } finally {
     await tool.release(context);
   }

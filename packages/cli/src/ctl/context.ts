@@ -13,6 +13,7 @@ import { CommandError, Exit, type Io } from "../io.ts";
 import { makePrinter, type Printer } from "../print/printer.ts";
 import type { WithOptions } from "../tool.ts";
 import { adaptAdvice } from "./advice.ts";
+import { withoutForeignUrls } from "./foreign-advice.ts";
 import { openTls, readUser, tlsFileFlags, type FlagPrefix } from "./credentials.ts";
 import type { CtlOptions } from "./global-options.ts";
 import { KeyHint } from "./key-hint.ts";
@@ -181,8 +182,12 @@ export class Context {
   }
 
   /** Returns the explanation of the error that ends the command. */
-  finalExplanation(explanation: string | undefined): string | undefined {
-    const parts = [explanation && this.adapt(explanation), this.#keyHint.take()].filter((part) => part !== undefined);
+  async finalExplanation(explanation: string | undefined): Promise<string | undefined> {
+    const hint = this.#keyHint.take();
+    const checked =
+      explanation &&
+      (await withoutForeignUrls(explanation, this.endpoints, () => this.callerOptions()).catch(() => explanation));
+    const parts = [checked && this.adapt(checked), hint].filter((part) => part !== undefined);
     return parts.length === 0 ? undefined : parts.join("\n");
   }
 
