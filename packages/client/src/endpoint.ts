@@ -44,15 +44,17 @@ export function parseEndpoint(text: string, tlsByDefault = false): Endpoint {
   return { text: given, tls: scheme === undefined ? tlsByDefault : scheme === "https", host, port, unix: false };
 }
 
-/** Parses the URLs that members advertise. It skips invalid ones, and socket files, which are on another machine. @internal */
-export function parseAdvertised(urls: readonly string[]): Endpoint[] {
-  return [...new Set(urls)].flatMap((url) => {
+/** Leaves out the texts that are no endpoints. @internal */
+export const validEndpoints = (texts: readonly string[]): Endpoint[] =>
+  texts.flatMap((text) => {
     try {
-      const endpoint = parseEndpoint(url);
-      return endpoint.unix ? [] : [endpoint];
+      return parseEndpoint(text);
     } catch (error) {
       if (!(error instanceof EndpointError)) throw error;
       return [];
     }
   });
-}
+
+/** Parses the URLs that members advertise, without socket files, which are on another machine. @internal */
+export const parseAdvertised = (urls: readonly string[]): Endpoint[] =>
+  validEndpoints([...new Set(urls)]).filter(({ unix }) => !unix);

@@ -124,7 +124,7 @@ export { requireLeader } from "./transport.ts";
 export { Client, prefixEnd } from "./client.ts";
 export { readClusterStatus } from "./cluster-status.ts";
 export { type Presence, type RollCall, takeRollCall } from "./roll-call.ts";
-export { type Endpoint, EndpointError, parseAdvertised, parseEndpoint } from "./endpoint.ts";
+export { type Endpoint, EndpointError, parseAdvertised, parseEndpoint, validEndpoints } from "./endpoint.ts";
 export { findForeignUrls, findUsableUrls } from "./member-urls.ts";
 export { matchStores } from "./same-store.ts";
 export { ClientError, codeOfMessage, explanationIn, failureOf, isTemporary } from "./errors.ts";

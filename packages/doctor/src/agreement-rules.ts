@@ -5,8 +5,8 @@ import { parseAdvertised } from "@quorate/client";
 import type { RuleContext } from "./rule-context.ts";
 import { repairNames } from "./connection-rules.ts";
 import { critical, type Finding, groupsOf, type Step, warning } from "./finding.ts";
-import { addressOf, type ObservedMember, processesIn, startOf } from "./observation.ts";
-import type { EndpointView } from "./prober.ts";
+import { addressOf, type ObservedMember, processesIn } from "./observation.ts";
+import { type EndpointView, startOf } from "./prober.ts";
 import { groupsByRevision } from "./revision-conflicts.ts";
 
 const textsOf = (views: readonly EndpointView[]): string => views.map(({ endpoint }) => endpoint.text).join(", ");

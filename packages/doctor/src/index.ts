@@ -19,9 +19,9 @@ export {
   topCells,
   topColumns,
 } from "./finding.ts";
-export { isSlowToHash, type Observation, type ObservedMember, startOf } from "./observation.ts";
+export { isSlowToHash, type Observation, type ObservedMember } from "./observation.ts";
 export { reportText } from "./print.ts";
-export { EndpointProber } from "./prober.ts";
+export { EndpointProber, startOf } from "./prober.ts";
 export { alarmsIn, quotaOf } from "./space-rules.ts";
 export { sampleCluster } from "./top/sampling.ts";
 export { bytesIn, type UsageQuery } from "./usage/count.ts";

@@ -33,8 +33,8 @@ import {
   type ObservedMember,
   processesIn,
   reachesQuorum,
-  startOf,
 } from "./observation.ts";
+import { startOf } from "./prober.ts";
 import { lostQuorum } from "./lost-quorum.ts";
 import { lacksCpu, slownessSteps } from "./slowness-rules.ts";
 

@@ -16,8 +16,6 @@ import { QuestionRound } from "./round.ts";
 import type { PortTrust } from "./trust-probe.ts";
 import { withoutTwins } from "./twin-views.ts";
 
-export { startOf };
-
 export interface ObservedMember extends MemberHealth {
   /** The name, or the ID if it has none. */
   readonly label: string;

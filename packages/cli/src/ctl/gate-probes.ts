@@ -9,8 +9,8 @@ import {
   type Outcome,
   type RollCall,
   type Transport,
+  validEndpoints,
 } from "@quorate/client";
-import { validEndpoints } from "./valid-endpoints.ts";
 import { type EndpointReply, refusalsOf } from "./gate-refusals.ts";
 
 /** A silent endpoint delays the gate by at most this time. Silence is no refusal. */

@@ -9,8 +9,7 @@
  */
 import type { MemberHealth } from "@quorate/api";
 import type { MemberId } from "@quorate/base";
-import type { Endpoint, RollCall } from "@quorate/client";
-import { validEndpoints } from "./valid-endpoints.ts";
+import { type Endpoint, type RollCall, validEndpoints } from "@quorate/client";
 
 /** What an endpoint has done with one read. `no-user`: the member has found no user in the call. */
 export type EndpointReply =

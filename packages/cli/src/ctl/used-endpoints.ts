@@ -1,10 +1,9 @@
 /** Recognises a word that names an endpoint of the command, as in the probe `endpoint health 127.0.0.1:2379`. */
 import { cleanSetting, settingItems } from "@quorate/base";
-import type { Endpoint } from "@quorate/client";
+import { type Endpoint, validEndpoints } from "@quorate/client";
 import type { CommandShape } from "../tool-shape.ts";
 import type { Context, ContextWith } from "./context.ts";
 import { type clusterOption, selectedEndpoints } from "./endpoint.ts";
-import { validEndpoints } from "./valid-endpoints.ts";
 
 /** The scheme does not count, because the flags for TLS decide it for an endpoint without one. */
 const addressOf = ({ host, port }: Endpoint): string =>
