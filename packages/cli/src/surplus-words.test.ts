@@ -45,6 +45,11 @@ test.each([
   ["lease list --password my hunter2", /^(?![^]*hunter2)[^]*--password has spaces/],
   ["alarm list --endpoints a:2379 b:2379", /accepts no arguments\n.*--endpoints A,B/],
   ["downgrade cancel now", /too many arguments/],
+  ["del app --endpoints a:2379 http://b:2379", /take "http:\/\/b:2379" for the end of a range\n.*--endpoints A,B/],
+  ["del app --prev-kv true", /take "true" for the end of a range\n.*--prev-kv=true/],
+  ["get app --print-value-only true", /end of a range/],
+  ["watch app --endpoints a:2379 b:2379", /end of a range/],
+  ["watch -i --rev 5", /ignore "--rev"\n.*standard input/],
   ["watch -i key", /ignore "key"\n.*standard input/],
 ])("quoratectl %s is refused before any call, with what was probably meant", async (line, message) => {
   expect(await ctl(line)).toEqual({ code: 128, err: expect.stringMatching(message), calls: [] });
@@ -61,6 +66,9 @@ test.each([
   "defrag [::1]:2379",
   "put k v --prev-kv true",
   "get a b 127.0.0.1:2379",
+  "del app true --prev-kv",
+  "get 10.0.0.1:80 10.0.0.9:80 --endpoints a:2379",
+  "get app --endpoints a:2379 zzz",
 ])("quoratectl %j runs, because its further words change nothing", async (line) => {
   expect(await ctl(line)).toMatchObject({ code: 0, calls: expect.arrayContaining([expect.any(String)]) });
 });

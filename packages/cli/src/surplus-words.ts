@@ -59,6 +59,17 @@ export function strayValueAdvice(words: readonly LineWord[]): string | undefined
   return undefined;
 }
 
+/** `del k --endpoints A B` would delete the keys from `k` up to `B`. @throws CommandError for such a line. */
+export function refuseStrayRangeEnd({ path, hasRangeEnd }: CommandShape, [, end]: readonly LineWord[]): void {
+  const advice = hasRangeEnd === true && end !== undefined ? strayValueAdvice([end]) : undefined;
+  if (advice === undefined) return;
+  throw new CommandError(
+    Exit.badArgs,
+    `${path.join(" ")} would take ${JSON.stringify(end?.text)} for the end of a range`,
+    `${advice} If you mean that range, write its end directly after the key.`,
+  );
+}
+
 function adviceForWord(
   { text, after }: LineWord,
   hasArguments: boolean,

@@ -10,6 +10,8 @@ export interface CommandShape {
   readonly usage: string;
   /** The tool refuses further words. Without this, the command must use or refuse each word itself. */
   readonly argumentsMax?: number;
+  /** The second argument is the optional end of a range, so a stray word there would widen the command. */
+  readonly hasRangeEnd?: true;
   readonly help: string;
   readonly options: readonly Option[];
 }

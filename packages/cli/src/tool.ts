@@ -8,7 +8,7 @@ import { CommandError, Exit, type Io } from "./io.ts";
 import { type Option, type OptionRow, toOptions } from "./option.ts";
 import { type Options, ParsedOptions, parseOptions, UsageError, warnOfStrayCharacters } from "./pflag.ts";
 import { unknownCommandText } from "./suggestion.ts";
-import { lineWordsOf, strayValueAdvice, surplusError, surplusIn } from "./surplus-words.ts";
+import { lineWordsOf, refuseStrayRangeEnd, strayValueAdvice, surplusError, surplusIn } from "./surplus-words.ts";
 import { diskText } from "./system-words.ts";
 import { findCommand, helpFor, type HelpPage, wordsAt } from "./tool-help.ts";
 import type { CommandShape, ToolShape } from "./tool-shape.ts";
@@ -115,6 +115,7 @@ async function runCommand<C, Rows extends readonly OptionRow[]>(
       const isUsed = (await tool.usesAnyway?.(context, command, word.text)) === true;
       if (!isUsed) throw surplusError(command, word, lineWords, options.list);
     }
+    refuseStrayRangeEnd(command, lineWords);
     return await command.run(context);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;

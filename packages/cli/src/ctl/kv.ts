@@ -35,6 +35,7 @@ async function joinParts(parts: AsyncIterable<RangeResponse>): Promise<RangeResp
 const get: CtlCommand = defineCommand({
   path: ["get"],
   usage: "[options] <key> [range_end]",
+  hasRangeEnd: true,
   argumentsMax: 2,
   help: "Gets a key or a range of keys",
   options: [...getOptions, ["stream", "bool", "false", "Receive the keys in parts; needs Quorate or etcd 3.7"]],
@@ -76,6 +77,7 @@ export async function warnOfRange(
 const del: CtlCommand = defineCommand({
   path: ["del"],
   usage: "[options] <key> [range_end]",
+  hasRangeEnd: true,
   help: "Deletes a key or the range of keys [key, range_end)",
   options: [...delOptions, ["dry-run", "bool", "false", "Only show what would be deleted"]],
   async run(c) {

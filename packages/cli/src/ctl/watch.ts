@@ -9,7 +9,7 @@ import { watchPrintout } from "../print/kv-printouts.ts";
 import type { Printer } from "../print/printer.ts";
 import { defineCommand } from "../tool.ts";
 import type { CtlCommand } from "./command.ts";
-import { callText, type Context, toCommandError } from "./context.ts";
+import { callText, type Context, type ContextWith, toCommandError } from "./context.ts";
 import { splitWords } from "./line-words.ts";
 import { parseWatchLine, variableWords, type WatchWords, watchFlags, watchRequest, watchWords } from "./watch-line.ts";
 
@@ -104,10 +104,11 @@ function runLine(
 }
 
 /** Runs lines from stdin until one fails, or until the command of a watch fails. */
-async function interact(c: Context, fromVariables: readonly string[]): Promise<never> {
-  const [word] = c.args;
+async function interact(c: ContextWith<typeof watchFlags>, fromVariables: readonly string[]): Promise<never> {
+  const flag = watchFlags.find(([name]) => name !== "interactive" && c.options.isTyped(name));
+  const [word = flag && `--${flag[0]}`] = c.args;
   if (word !== undefined) {
-    const message = `watch --interactive takes no arguments, so it would ignore ${JSON.stringify(word)}`;
+    const message = `watch --interactive takes its arguments from its input, so it would ignore ${JSON.stringify(word)}`;
     throw new CommandError(Exit.badArgs, message, "Write each watch as a line on standard input, as in: watch KEY");
   }
   c.printer();
@@ -139,6 +140,7 @@ async function watchOnce(
 const watch: CtlCommand = defineCommand({
   path: ["watch"],
   usage: "[options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
+  hasRangeEnd: true,
   help: "Prints events of keys as they happen, and runs a command for each event",
   options: watchFlags,
   async run(c) {
