@@ -74,6 +74,7 @@ export const tiers: Readonly<Record<Tier, readonly string[]>> = {
     "tests/e2e/clone.test.ts",
     "tests/e2e/database-file.test.ts",
     "tests/e2e/failover.test.ts",
+    "tests/e2e/first-contact.test.ts",
     "tests/e2e/first-process.test.ts",
     "tests/e2e/first-start.test.ts",
     "tests/e2e/hash.test.ts",
