@@ -13,18 +13,19 @@ import type { Member, StatusResponse } from "@quorate/api";
 import { isLoopbackUrl, type MemberId, noMember } from "@quorate/base";
 import { type Endpoint, parseAdvertised } from "./endpoint.ts";
 
-/** What a member tells without a user. With authentication, etcd tells only the header, and the other fields are 0. */
+/** What a member tells without a user. With authentication, etcd tells only the header, and the other fields are 0. @internal */
 export type StoreState = Pick<StatusResponse, "header" | "raftIndex" | "leader">;
 
 /** Returns undefined if the address does not answer. */
 export type AskStore = (to: Endpoint) => Promise<StoreState | undefined>;
 
-/** What answers at an advertised address. `other` is another cluster, and `unknown` is nothing, or another member. */
+/** What answers at an advertised address. `other` is another cluster, and `unknown` is nothing, or another member. @internal */
 export type StoreMatch = "same" | "twin" | "other" | "unknown";
 
 /** `direct`: the advertised addresses lead to the store. `twin`: they lead to its twin. */
 export type MemberRoute = "direct" | "twin" | "unknown";
 
+/** @internal */
 export type Advertiser = Pick<Member, "id" | "clientUrls">;
 
 /** A balancer may send each call to another member. It gets this number of calls to reach one member again. */
