@@ -8,7 +8,7 @@ export interface ServiceFacts {
   readonly memoryBytes: number;
   /** Tells whether it creates this path before the start, or gives it to the user of the member. */
   readonly prepares: (path: string) => boolean;
-  /** Returns why it keeps the member from a path, whatever the permissions of that path are, and what to do. */
+  /** If a protection of the unit hides this path or makes it read-only, returns the cause and the remedy. */
   readonly whyDenied: (path: string, use: "read" | "write") => string | undefined;
 }
 
